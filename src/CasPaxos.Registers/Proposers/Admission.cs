@@ -90,7 +90,7 @@ internal sealed class Admission
         lock (_gate)
         {
             (place.IsUnknown, place.Bytes) = (recordBytes is null, Math.Max(recordBytes ?? 0, changeBytes));
-            place.Work = work == Work.Activation && (!place.IsUnknown || place.IsSystem) ? Work.Other : work;
+            place.Work = work == Work.Activation && place.IsSystem ? Work.Other : work;
             if (LetsIn())
             {
                 LetIn(place);
@@ -129,12 +129,10 @@ internal sealed class Admission
     {
         lock (_gate)
         {
-            if (place.Node is { } node)
+            if (place.Node is not null)
             {
-                node.List!.Remove(node);
-
-                // Refused activations that return would only build the same queue in the preferred line.
-                (place.Node, place.HasGivenUp) = (null, place.Work != Work.Activation);
+                _lines.Remove(place, Deadline.BusyMax - Reserve(Deadline.BusyMax));
+                place.HasGivenUp = true;
                 _telemetry.AttemptsWaiting(-1, _options.Hop);
             }
             else if (place.IsInside)

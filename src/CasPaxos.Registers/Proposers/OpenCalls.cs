@@ -18,7 +18,10 @@ internal sealed class OpenCalls
     public void Add(Mail.Submitted call)
     {
         _calls.Add(call.Ticket, call);
-        (LatestBytes, LatestWork) = (CallMemory.BytesOf(call.Operation), call.Work);
+        LatestBytes = CallMemory.BytesOf(call.Operation);
+
+        // An overloaded silo refuses activations. The calls that wait already must not share that fate.
+        LatestWork = call.Work == Work.Activation && _calls.Count > 1 ? LatestWork : call.Work;
     }
 
     public void Answer(Effect.Answer answer)

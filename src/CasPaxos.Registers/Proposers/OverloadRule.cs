@@ -23,6 +23,12 @@ internal sealed class OverloadRule
     /// <summary>An attempt of the backlog has got its turn.</summary>
     public void OnServed() => _served++;
 
+    /// <summary>
+    /// The time of a late activation has ended before its turn, so a call has failed already. This shows a mild
+    /// overload, whose backlog stays short because the calls in it time out.
+    /// </summary>
+    public void OnExpired() => IsOverloaded = true;
+
     /// <param name="now">The time.</param>
     /// <param name="stands">True while the ordinary line stands.</param>
     /// <param name="hasLate">True while an activation is late. Without a quorum, calls end before that.</param>

@@ -36,6 +36,12 @@ internal sealed class WaitingLines(TimeProvider time, Func<bool> isCold)
     /// <summary>The queue stands while the first in the ordinary line has waited so long.</summary>
     public static readonly TimeSpan StandsAfter = TimeSpan.FromSeconds(2);
 
+    /// <summary>
+    /// Late activations get all turns until a new one has waited so long, and then every second turn. So they are
+    /// served beside busy callers, and a light load stays fast beside them.
+    /// </summary>
+    private static readonly TimeSpan DelayByLateMax = TimeSpan.FromSeconds(1);
+
     /// <summary>After so many writes, another attempt gets a turn. Busy grains must not shut out all others.</summary>
     private const int WritesInARowMax = 3;
 
@@ -46,17 +52,19 @@ internal sealed class WaitingLines(TimeProvider time, Func<bool> isCold)
 
     /// <summary>
     /// On cold disks, these take turns with the ordinary ones: registers that are in use, and those that have waited in
-    /// vain. Behind a long line of cold reads, a caller who repeats short tries would never get a turn.
+    /// vain. Behind a long line of cold reads, a caller who repeats short tries would never get a turn. No activation
+    /// is among them, because this line never gives way, and so it would grow in an overload.
     /// </summary>
     private readonly LinkedList<Place> _preferred = new();
 
-    /// <summary>Activations that have given way. They are served when the others leave room.</summary>
+    /// <summary>Activations that have given way. In an overload, they get only the turns that nobody wants.</summary>
     private readonly LinkedList<Place> _late = new();
 
     private readonly OverloadRule _overload = new();
     private readonly long _began = time.GetTimestamp();
     private bool _stands;
     private bool _wasPreferred;
+    private bool _wasLate;
     private int _writesInARow;
 
     public int Count =>
@@ -73,6 +81,7 @@ internal sealed class WaitingLines(TimeProvider time, Func<bool> isCold)
         var line = place.IsSession ? _sessions
             : again ? _again
             : place.Work == Work.Write ? _writes
+            : place.Work == Work.Activation ? _ordinary
             : (!place.IsUnknown || place.HasGivenUp || place.IsSystem) && isCold() ? _preferred
             : _ordinary;
         (place.Since, place.Node) = (time.GetTimestamp(), line.AddLast(place));
@@ -90,9 +99,24 @@ internal sealed class WaitingLines(TimeProvider time, Func<bool> isCold)
         if (line == _ordinary || line == _late)
         {
             _overload.OnServed();
+            _wasLate = line == _late;
         }
 
         return place;
+    }
+
+    /// <summary>Removes a waiting attempt that gives up.</summary>
+    /// <param name="place">The proposer.</param>
+    /// <param name="waitMax">How long an activation may wait. If it leaves clearly earlier, it was cancelled.</param>
+    public void Remove(Place place, TimeSpan waitMax)
+    {
+        var line = place.Node!.List!;
+        line.Remove(place.Node);
+        place.Node = null;
+        if (line == _late && time.GetElapsedTime(place.Since) >= waitMax - StandsAfter)
+        {
+            _overload.OnExpired();
+        }
     }
 
     /// <summary>True for an activation that has given way in an overload which lasts.</summary>
@@ -119,8 +143,7 @@ internal sealed class WaitingLines(TimeProvider time, Func<bool> isCold)
 
     private LinkedList<Place> TakeTurn()
     {
-        var hasRoom = _overload.IsOverloaded ? _ordinary.Count == 0 : !_stands;
-        var rest = _late.Count > 0 && hasRoom ? _late : _ordinary;
+        var rest = _late.Count > 0 && HasRoomForLate() ? _late : _ordinary;
         var others = _preferred.Count > 0 && (!_wasPreferred || rest.Count == 0) ? _preferred : rest;
         if (_writes.First is { } write && (others.First is not { } other || Precedes(write.Value, other.Value)))
         {
@@ -131,6 +154,9 @@ internal sealed class WaitingLines(TimeProvider time, Func<bool> isCold)
         (_writesInARow, _wasPreferred) = (0, others == _preferred);
         return others;
     }
+
+    private bool HasRoomForLate() => _ordinary.First is not { } first
+        || (!_overload.IsOverloaded && (!_wasLate || time.GetElapsedTime(first.Value.Since) < DelayByLateMax));
 
     private bool Precedes(Place write, Place other) =>
         _stands || _late.Count > 0 || isCold() ? _writesInARow < WritesInARowMax : write.Since <= other.Since;

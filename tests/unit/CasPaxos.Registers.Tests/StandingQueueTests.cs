@@ -26,9 +26,13 @@ public sealed class StandingQueueTests
             cluster.Configuration, [_store], options: new RegisterClientOptions { AttemptsMax = 1 }, time: _time);
     }
 
-    [Fact]
-    public async Task At_three_times_the_capacity_the_store_works_only_for_callers_who_have_not_waited_long()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(270)]
+    public async Task At_three_times_the_capacity_the_store_works_only_for_callers_who_have_not_waited_long(
+        int remembered)
     {
+        await RememberAsync(remembered);
         await RunAsync(seconds: 25, perStep: 3);
         var later = _now;
         await RunAsync(seconds: 20, perStep: 3);
@@ -70,11 +74,56 @@ public sealed class StandingQueueTests
     }
 
     [Fact]
-    public async Task A_second_burst_that_can_be_served_in_time_fails_no_call()
+    public async Task A_mild_overload_is_refused_early_once_an_activation_has_waited_in_vain()
     {
-        await RunAsync(seconds: 1, perStep: 16);
+        for (var i = 0; i < 100; i++)
+        {
+            Activate();
+            await RunAsync(seconds: 1, perStep: 1);
+        }
+
+        var ended = _calls.FindAll(static call => call.Ended > 70);
+        Assert.All(ended, static call => Assert.InRange(call.Ended - call.Began ?? 0, 0, 14));
+        Assert.Equal(60, ended.Count(static call => call.Task.Result is Outcome.Applied));
+    }
+
+    [Fact]
+    public async Task The_rest_of_a_burst_delays_a_new_activation_by_a_second()
+    {
+        await RunAsync(seconds: 1, perStep: 20);
+        await RunAsync(seconds: 8, perStep: 0);
+
+        var call = Activate();
         await RunAsync(seconds: 14, perStep: 0);
-        await RunAsync(seconds: 1, perStep: 24);
+
+        Assert.InRange(call.Ended - call.Began ?? 30, 0, 1.5);
+        Assert.All(_calls, static call => Assert.IsType<Outcome.Applied>(call.Ended is null ? null : call.Task.Result));
+    }
+
+    [Fact]
+    public async Task A_caller_who_cancels_fails_no_other_call_of_a_burst()
+    {
+        using var cancellation = new CancellationTokenSource();
+        await RunAsync(seconds: 1, perStep: 20);
+        var cancelled = Submit(new Change.Read(), Deadline.PatientArgument, isActivation: true, cancellation.Token);
+        await RunAsync(seconds: 1, perStep: 4);
+        await RunAsync(seconds: 15, perStep: 0);
+
+        await cancellation.CancelAsync();
+        await RunAsync(seconds: 10, perStep: 0);
+
+        _calls.Remove(cancelled);
+        Assert.All(_calls, static call => Assert.IsType<Outcome.Applied>(call.Ended is null ? null : call.Task.Result));
+    }
+
+    [Theory]
+    [InlineData(32, 14, 48)]
+    [InlineData(48, 9, 20)]
+    public async Task A_second_burst_that_can_be_served_in_time_fails_no_call(int first, int pause, int second)
+    {
+        await RunAsync(seconds: 1, perStep: first / 2);
+        await RunAsync(pause, perStep: 0);
+        await RunAsync(seconds: 1, perStep: second / 2);
         await RunAsync(seconds: 26, perStep: 0);
 
         Assert.All(_calls, static call => Assert.IsType<Outcome.Applied>(call.Ended is null ? null : call.Task.Result));
@@ -183,13 +232,29 @@ public sealed class StandingQueueTests
         Assert.IsType<Outcome.Applied>(read.Task.IsCompleted ? await read.Task : null);
     }
 
+    private static RegisterKey KeyOf(int call) => new($"grain {call}");
+
+    /// <summary>Lets the client remember the registers of the next calls, as it does after a deactivation.</summary>
+    private async Task RememberAsync(int calls)
+    {
+        _store.IsFast = true;
+        for (var i = 0; i < 2 * calls; i++)
+        {
+            var put = RegisterClient.NewOperation(new Change.Put(new byte[1]));
+            Assert.IsType<Outcome.Applied>(await _client.ExecuteAsync(KeyOf(i / 2), put, Deadline.BusyMax));
+        }
+
+        _store.IsFast = false;
+    }
+
     private Call Activate() => Submit(new Change.Read(), Deadline.PatientArgument, isActivation: true);
 
-    private Call Submit(Change change, TimeSpan timeout, bool isActivation = false)
+    private Call Submit(
+        Change change, TimeSpan timeout, bool isActivation = false, CancellationToken cancellationToken = default)
     {
-        var key = new RegisterKey($"grain {_calls.Count}");
+        var key = KeyOf(_calls.Count);
         var operation = RegisterClient.NewOperation(change) with { IsSoleWriter = true, IsActivation = isActivation };
-        _calls.Add(new Call(key, _client.ExecuteAsync(key, operation, timeout), _now));
+        _calls.Add(new Call(key, _client.ExecuteAsync(key, operation, timeout, cancellationToken), _now));
         return _calls[^1];
     }
 
@@ -238,6 +303,9 @@ public sealed class StandingQueueTests
     {
         private TaskCompletionSource? _turn;
 
+        /// <summary>True if it answers at once.</summary>
+        public bool IsFast { get; set; }
+
         public bool IsAsked => Volatile.Read(ref _turn) is not null;
 
         public void Answer() => Interlocked.Exchange(ref _turn, null)?.SetResult();
@@ -245,9 +313,13 @@ public sealed class StandingQueueTests
         public async Task<IReadOnlyList<AcceptorReply>> AskAsync(
             IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken)
         {
-            var turn = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            Volatile.Write(ref _turn, turn);
-            await turn.Task;
+            if (!IsFast)
+            {
+                var turn = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                Volatile.Write(ref _turn, turn);
+                await turn.Task;
+            }
+
             return await acceptor.AskAsync(batch, cancellationToken);
         }
 
