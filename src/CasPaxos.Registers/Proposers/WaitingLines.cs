@@ -62,6 +62,10 @@ internal sealed class WaitingLines(TimeProvider time, Func<bool> isCold)
 
     private readonly OverloadRule _overload = new();
     private readonly long _began = time.GetTimestamp();
+
+    /// <summary>The first of those that have joined the ordinary line since its last turns in an overload.</summary>
+    private LinkedListNode<Place>? _newest;
+    private bool _hasServedNewest;
     private bool _stands;
     private bool _wasPreferred;
     private bool _wasLate;
@@ -85,6 +89,10 @@ internal sealed class WaitingLines(TimeProvider time, Func<bool> isCold)
             : (!place.IsUnknown || place.HasGivenUp || place.IsSystem) && isCold() ? _preferred
             : _ordinary;
         (place.Since, place.Node) = (time.GetTimestamp(), line.AddLast(place));
+        if (line == _ordinary && _hasServedNewest)
+        {
+            (_newest, _hasServedNewest) = (place.Node, false);
+        }
     }
 
     /// <summary>Removes the attempt whose turn it is. One must be waiting.</summary>
@@ -93,7 +101,7 @@ internal sealed class WaitingLines(TimeProvider time, Func<bool> isCold)
         Review();
         var line = _sessions.Count > 0 ? _sessions : _again.Count > 0 ? _again : TakeTurn();
         var isNewestFirst = _overload.IsOverloaded && line == _ordinary && line.First!.Value.Work == Work.Activation;
-        var place = (isNewestFirst ? line.Last : line.First)!.Value;
+        var place = (isNewestFirst ? NextOfNewest() : line.First!).Value;
         line.Remove(place.Node!);
         place.Node = null;
         if (line == _ordinary || line == _late)
@@ -139,6 +147,17 @@ internal sealed class WaitingLines(TimeProvider time, Func<bool> isCold)
 
         _stands = _ordinary.First is { } oldest && time.GetElapsedTime(oldest.Value.Since, now) >= StandsAfter;
         _overload.Review(time.GetElapsedTime(_began, now), _stands, _late.Count > 0, _ordinary.Count + _late.Count);
+    }
+
+    /// <summary>
+    /// Those that have come since the last turns are served in their order. Turns come in batches, and a call that was
+    /// in one asks for its next grain right after it. So the very newest would always be the first step of a call.
+    /// </summary>
+    private LinkedListNode<Place> NextOfNewest()
+    {
+        var node = _newest?.List == _ordinary ? _newest : _ordinary.Last!;
+        (_newest, _hasServedNewest) = (node.Next, true);
+        return node;
     }
 
     private LinkedList<Place> TakeTurn()

@@ -61,6 +61,17 @@ public sealed class StandingQueueTests
     }
 
     [Fact]
+    public async Task In_an_overload_a_call_that_was_just_served_can_activate_its_second_grain()
+    {
+        await RunAsync(seconds: 25, perStep: 3);
+
+        var second = Activate();
+        await RunAsync(seconds: 2, perStep: 3);
+
+        Assert.IsType<Outcome.Applied>(second.Task.IsCompleted ? await second.Task : null);
+    }
+
+    [Fact]
     public async Task An_overload_that_arrives_in_waves_is_refused_early_too()
     {
         for (var wave = 0; wave < 5; wave++)
