@@ -35,7 +35,7 @@ public sealed class ProductionCommandTests(ITestOutputHelper output) : IAsyncLif
         await _silos[3].WaitUntilReadyAsync();
         (_, text) = await Eventually.ReachedAsync(
             () => RunAsync([.. check, "--skip", "Settings, disks", "--json"]), one => one.Code == 0);
-        Assert.Equal(10, JsonNode.Parse(text)!["checks"]!.AsArray().Count(one => $"{one!["result"]}" == "pass"));
+        Assert.Equal(11, JsonNode.Parse(text)!["checks"]!.AsArray().Count(one => $"{one!["result"]}" == "pass"));
 
         await _silos[3].DisposeAsync();
         _silos[3] = Start(3, new()

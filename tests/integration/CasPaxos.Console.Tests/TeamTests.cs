@@ -112,7 +112,7 @@ public sealed class TeamTests : IAsyncLifetime
         await UntilMeasuredAsync(witness, "margin", team, -1);
         await UntilMeasuredAsync(witness, "margin", 1 - team, 1);
         var status = team == 0 ? HttpStatusCode.ServiceUnavailable : HttpStatusCode.OK; // Team 0 keeps the members.
-        await UntilAsync(witness, "cluster/status", status, "(?i)team");
+        await UntilAsync(witness, "cluster/status", status, team == 0 ? "is in shard 0" : "(?i)team");
         Assert.Matches($@"^Degraded: 4 of 6 replicas[\s\S]+{problem}", await UntilTopAsync(witness, exitCode: 4));
 
         // Ready is the right answer only if the silo does serve the registers of the other team.

@@ -117,9 +117,13 @@ public sealed class TemplateTests
             for i in 0 1 2; do curl -fs --retry 180 --retry-delay 1 http://127.0.0.1:{{http}}$i/health/ready; done
             curl -fsS -X POST http://127.0.0.1:{{http}}0/baskets/ada/pears
             curl -fsS http://127.0.0.1:{{http}}1/items
-            ~/image/cli/caspaxos check production --nodes https://127.0.0.1:{{node}}0 --secret-file client \
-              --cluster-id "$(sed -n 's/.*"ClusterId": "\(.*\)"/\1/p' appsettings.json)" --token-file ops \
-              --tls-certificate ops.pem --timeout 60 --skip replicas,spare,disks,backup,settings
+            check() {
+              ~/image/cli/caspaxos check production --nodes https://127.0.0.1:{{node}}0 --secret-file client \
+                --cluster-id "$(sed -n 's/.*"ClusterId": "\(.*\)"/\1/p' appsettings.json)" --token-file ops \
+                --tls-certificate ops.pem --timeout 60 --skip replicas,spare,disks,backup,settings
+            }
+            while [[ $(check) == *'not measured yet'* ]]; do sleep 2; done # New silos have not compared their clocks.
+            check
             """);
 
         Assert.Contains("""{"pears":1}""", printed);
