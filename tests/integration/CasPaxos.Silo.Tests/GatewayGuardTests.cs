@@ -72,8 +72,15 @@ public sealed class GatewayGuardTests(SiloFixture silo)
             using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
             await socket.ConnectAsync(silo.Silos.Gateways[0]);
             var warning = $":{((IPEndPoint)socket.LocalEndPoint!).Port} to the gateway is refused";
-            await socket.SendAsync(bytes);
-            socket.Shutdown(SocketShutdown.Send);
+            if (bytes is [])
+            {
+                socket.Shutdown(SocketShutdown.Send);
+            }
+            else
+            {
+                await socket.SendAsync(bytes); // It stays open, so that its end cannot overtake the guard's read.
+            }
+
             await Record.ExceptionAsync(() => socket.ReceiveAsync(new byte[1])); // Until the silo has closed it.
             return warning;
         }
