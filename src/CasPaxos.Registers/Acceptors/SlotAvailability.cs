@@ -38,7 +38,7 @@ internal sealed class SlotAvailability(int slot, RegisterClientOptions options, 
         {
             lock (_gate)
             {
-                return _failuresInARow > 0 ? $"replica {slot}: {_reason}"
+                return _failuresInARow > 0 ? Describe(slot, _reason)
                     : IsOverdue ? $"replica {slot}: no answer for {Silence.TotalSeconds:0.#} s"
                     : null;
             }
@@ -137,6 +137,13 @@ internal sealed class SlotAvailability(int slot, RegisterClientOptions options, 
             _retryAt = now + Ticks(options.ReprobeMax); // This caller probes. The next one waits.
             return null;
         }
+    }
+
+    /// <summary>Names the replica of a failure once. The reasons of remote acceptors begin with it already.</summary>
+    public static string Describe(int slot, string reason)
+    {
+        var name = $"replica {slot}: ";
+        return reason.StartsWith(name, StringComparison.OrdinalIgnoreCase) ? reason : name + reason;
     }
 
     public void Answered()

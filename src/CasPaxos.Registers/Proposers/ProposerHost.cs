@@ -132,7 +132,7 @@ internal sealed class ProposerHost : IReplyTarget, IAdmissionTarget, IThreadPool
         var mail = new Mail.Replied(slot, attempt, reply);
         if (mail.Failure is { } failure)
         {
-            Volatile.Write(ref _lastFailure, $"replica {slot}: {failure}");
+            Volatile.Write(ref _lastFailure, SlotAvailability.Describe(slot, failure));
         }
 
         Post(mail, here: true);
