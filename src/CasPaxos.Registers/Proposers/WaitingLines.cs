@@ -102,8 +102,7 @@ internal sealed class WaitingLines(TimeProvider time, Func<bool> isCold)
         var line = _sessions.Count > 0 ? _sessions : _again.Count > 0 ? _again : TakeTurn();
         var isNewestFirst = _overload.IsOverloaded && line == _ordinary && line.First!.Value.Work == Work.Activation;
         var place = (isNewestFirst ? NextOfNewest() : line.First!).Value;
-        line.Remove(place.Node!);
-        place.Node = null;
+        Unlink(place);
         if (line == _ordinary || line == _late)
         {
             _overload.OnServed();
@@ -118,10 +117,7 @@ internal sealed class WaitingLines(TimeProvider time, Func<bool> isCold)
     /// <param name="waitMax">How long an activation may wait. If it leaves clearly earlier, it was cancelled.</param>
     public void Remove(Place place, TimeSpan waitMax)
     {
-        var line = place.Node!.List!;
-        line.Remove(place.Node);
-        place.Node = null;
-        if (line == _late && time.GetElapsedTime(place.Since) >= waitMax - StandsAfter)
+        if (Unlink(place) == _late && time.GetElapsedTime(place.Since) >= waitMax - StandsAfter)
         {
             _overload.OnExpired();
         }
@@ -132,6 +128,15 @@ internal sealed class WaitingLines(TimeProvider time, Func<bool> isCold)
     {
         Review();
         return place.Node?.List == _late && _overload.IsOverloaded;
+    }
+
+    /// <returns>The line in which the attempt has waited.</returns>
+    private static LinkedList<Place> Unlink(Place place)
+    {
+        var line = place.Node!.List!;
+        line.Remove(place.Node);
+        place.Node = null;
+        return line;
     }
 
     /// <summary>Lets late activations give way, and finds out whether the queue stands.</summary>
