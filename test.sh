@@ -90,14 +90,12 @@ source scripts/test-jobs.sh
 source scripts/test-resume.sh
 trap 'end_jobs; rm -rf "$scratch"' EXIT
 
-# The suites of the solution. The short ones run last, so that no core is idle at the end.
-short='unit/CasPaxos\.(Tests|Tidy|Checker|Registers)|Coordination|EndToEnd|Grpc|Sqlite'
-[ "$mode" != default ] || short+='|fault/'
+# The suites of the solution.
 projects=$(tr "\\\\" / <"$solution" | grep -oE '[^"]*\.Tests\.csproj' | LC_ALL=C sort)
 declare -A folders # The project of each suite and program.
 suites=()
 ! $fast || projects=$(grep ^tests/unit/ <<<"$projects")
-for project in $(grep -vE "$short" <<<"$projects") $(grep -E "$short" <<<"$projects"); do
+for project in $projects; do
     name=$(basename "$project" .csproj)
     suites+=("$name")
     folders[$name]=$(dirname "$project")
@@ -255,9 +253,9 @@ run_suite() {
     [ "$mode" != timing ] || settings+=(xUnit.ParallelizeTestCollections=false)
     local binaries=${folders[$1]}/$built
 
-    # These slow tests mostly start silos, which end before optimized code repays its compilation. So .NET waits with
+    # These suites mostly start silos, which end before optimized code repays its compilation. So .NET waits with
     # that until no new method has run for 5 s. The number is hexadecimal.
-    if [[ $mode =~ all|slow && $1 =~ \.(Backups|Console|Docs|EndToEnd|Fault|Packages|Silo)\. ]]; then
+    if [[ $mode != timing && $1 =~ \.(Backups|Console|Docs|EndToEnd|Fault|Packages|Silo)\. ]]; then
         export DOTNET_TC_CallCountingDelayMs=1388
     fi
     run "$1" "$binaries" dotnet test "$binaries/$1.dll" --filter "$filter" --results-directory "$results" \
@@ -284,11 +282,8 @@ done &
 
 # Suites wait often, for servers to start and for timeouts. So the default run starts more of them than there are cores.
 # The slow tests start many silos each, and more suites would only slow each other down.
-for name in $(included "${suites[@]}"); do
-    start run_suite "$name"
-done
-for name in $(included "${programs[@]}"); do
-    start run_program "$name"
+for name in $(included "${suites[@]}" "${programs[@]}" | xargs -r scripts/test-shard.sh --order "$mode"); do
+    if [[ $name == *.Tests ]]; then start run_suite "$name"; else start run_program "$name"; fi
 done
 wait
 

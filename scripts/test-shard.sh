@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Divides suites into shards of about the same time, by tests/times.txt.
+# Orders suites, and divides them into shards of about the same time, by tests/times.txt.
 #
 #   scripts/test-shard.sh MODE K N SUITE...     prints the suites of shard K of N, for ./test.sh --shard
+#   scripts/test-shard.sh --order MODE SUITE... prints the suites in the order in which they should start
 #   scripts/test-shard.sh --record              takes the times of the last runs in artifacts/tests into that file
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -18,13 +19,23 @@ if [ "$1" = --record ]; then
     exit
 fi
 
-# The longest suite comes first, and each goes to the shard with the least time so far. A suite without a recorded time
-# counts as a minute.
-printf '%s\n' "${@:4}" |
-    awk -v mode="$1" '
-        NR == FNR { if ($1 == mode || (mode == "all" && $1 != "timing")) seconds[$2] += $3; next }
-        { print ($1 in seconds ? seconds[$1] : 60), $1 }' "$times" - |
-    sort -k1,1nr -k2,2 |
+# times_of MODE SUITE...: prints the seconds, the name, and whether the time is recorded (1) or guessed (0).
+# A suite without any recorded time counts as a minute.
+times_of() {
+    printf '%s\n' "${@:2}" | awk -v mode="$1" '
+        FILENAME == "-" { print ($1 in seconds ? seconds[$1] : 60), $1, ($1 in recorded); next }
+        $1 == mode || (mode == "all" && $1 != "timing") { seconds[$2] += $3 }
+        $1 == (mode == "all" ? "slow" : mode) { recorded[$2] }' "$times" -
+}
+
+# The short suites run last, so that no core is idle at the end. One without a recorded time may be long.
+if [ "$1" = --order ]; then
+    times_of "${@:2}" | sort -k3,3n -k1,1nr -k2,2 | cut -d ' ' -f 2
+    exit
+fi
+
+# The longest suite comes first, and each goes to the shard with the least time so far.
+times_of "$1" "${@:4}" | sort -k1,1nr -k2,2 |
     awk -v own="$2" -v shards="$3" '{
         least = 1
         for (shard = 2; shard <= shards; shard++) if (load[shard] + 0 < load[least] + 0) least = shard

@@ -24,6 +24,7 @@ public sealed class ResumeTests : IDisposable
         cp "$runner" . && cp "$scripts"/{test-jobs,test-resume,test-shard,test-environment,failed-tests}.sh scripts
         echo true | tee scripts/{install,postgres-available}.sh docs/page.md >/dev/null
         chmod +x ../programs/dotnet scripts/*.sh
+        touch tests/times.txt
         printf '"%s"\n' Code/Code.Tests.csproj Pages/Pages.Tests.csproj >CasPaxos.Orleans.sln
         code=Code/bin/Release/net10.0/Code.Tests.dll pages=Pages/bin/Release/net10.0/Pages.Tests.dll
         echo true >$code
@@ -37,6 +38,7 @@ public sealed class ResumeTests : IDisposable
         """;
 
     private const string Both = "[Code Pages] 2 passed, 0 failed, 0 skipped";
+    private const string PagesFirst = "[Pages Code] 2 passed, 0 failed, 0 skipped";
     private const string Code = "[Code] 1 passed, 0 failed, 0 skipped";
     private const string Pages = "[Pages] 1 passed, 0 failed, 0 skipped";
     private const string Neither = "[] 0 passed, 0 failed, 0 skipped";
@@ -115,7 +117,21 @@ public sealed class ResumeTests : IDisposable
 
         const string Recorded =
             "default Code.Tests,default Pages.Tests,default a,default b,default c,default d,timing Code.Tests";
-        Assert.Equal([Pages, Code, Code, Both, "a d", "b c", Recorded], printed);
+        Assert.Equal([Pages, Code, Code, PagesFirst, "a d", "b c", Recorded], printed);
+    }
+
+    [Fact]
+    public async Task Long_suites_start_first_and_one_without_a_recorded_time_before_them()
+    {
+        var printed = await ShellAsync(
+            """
+            printf '%s\n' 'default Code.Tests 5' 'default Pages.Tests 9' >tests/times.txt && run
+            echo 'default Code.Tests 500' >tests/times.txt && run
+            printf '%s\n' 'default a 9' 'slow a 1' 'default b 1' 'slow b 20' 'default c 2' >tests/times.txt
+            scripts/test-shard.sh --order all a b c | paste -sd ' '
+            """);
+
+        Assert.Equal([PagesFirst, PagesFirst, "c b a"], printed);
     }
 
     [Theory]
