@@ -76,6 +76,7 @@ public sealed class WindowsMachine : IDisposable
     /// <summary>Starts a Bash script in the working folder. It has the installed commands, and <c>cmd</c>.</summary>
     public LoggedProcess Start(string script)
     {
+        WineServer.Keep(isWine10: Variables.ContainsKey("CASPAXOS_WINE_10"));
         var process = new LoggedProcess(
             _folder.PathOf($"{Guid.NewGuid():n}.log"),
             ["bash", "-c", $"cd \"$0\"; PATH=$1:$PATH; exec </dev/null\n{script}", PathOf(), _folder.PathOf("bin")],
