@@ -4,10 +4,19 @@
 #   scripts/test-shard.sh MODE K N SUITE...     prints the suites of shard K of N, for ./test.sh --shard
 #   scripts/test-shard.sh --order MODE SUITE... prints the suites in the order in which they should start
 #   scripts/test-shard.sh --record              takes the times of the last runs in artifacts/tests into that file
+#
+# MODE is the kind of the run: default, all, slow or timing.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export LC_ALL=C # Every machine must divide in the same way.
 times=tests/times.txt
+
+usage='^(--record$|(--order (default|all|slow|timing)|(default|all|slow|timing)( [1-9][0-9]*){2}) .)'
+if [[ ! $* =~ $usage ]] || [[ $1 != --* && $2 -gt $3 ]]; then
+    echo "'$*' is none of these calls. K must be from 1 to N." >&2
+    sed -n '4,8s/^#//p' scripts/test-shard.sh >&2
+    exit 2
+fi
 
 if [ "$1" = --record ]; then
     lines=$(

@@ -148,6 +148,20 @@ public sealed class ResumeTests : IDisposable
         Assert.Contains(remedy, printed, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("default 5 2 a b")]
+    [InlineData("default x y a")]
+    [InlineData("--order quick a")]
+    public async Task A_wrong_call_of_the_script_for_shards_shows_the_right_ones(string arguments)
+    {
+        var printed = await ShellAsync($"scripts/test-shard.sh {arguments} 2>&1 || echo $?");
+
+        Assert.StartsWith($"'{arguments}' is none of these calls.", printed[0], StringComparison.Ordinal);
+        Assert.Contains("default, all, slow or timing", printed[^2], StringComparison.Ordinal);
+        Assert.Equal("2", printed[^1]);
+    }
+
     [Fact]
     public async Task The_fast_run_has_only_the_unit_suites()
     {
