@@ -84,6 +84,12 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDisposable, 
                 ? [new AcceptorReply.Denied(refusal.Message)]
                 : await AskEachAsync(batch, cancellationToken);
         }
+        catch (AcceptorUnavailableException failure)
+            when (failure.InnerException is PostgresException { SqlState: PostgresErrorCodes.DiskFull })
+        {
+            _connections.WriteProbe.NoteFullDisk(failure);
+            throw;
+        }
         finally
         {
             if (batch[0].Request is not AcceptorRequest.Read)
@@ -198,7 +204,9 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDisposable, 
             return new SlotStatus(problem, epoch, floors?.Ballot, floors?.Version, facts?.RowsEstimate)
             {
                 Slot = Identity.Slot,
-                Warning = problem is null ? await _connections.Marks.FindWarningAsync() : null,
+                Warning = problem is null
+                    ? _connections.WriteProbe.Warning ?? await _connections.Marks.FindWarningAsync()
+                    : null,
             };
         }
         catch (AcceptorUnavailableException failure)

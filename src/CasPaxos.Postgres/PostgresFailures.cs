@@ -113,15 +113,24 @@ internal static class PostgresFailures
         {
             SocketException { SocketErrorCode: SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData }
                 => "; the host is unknown",
-            AuthenticationException refusal when refusal.Message.Contains("Callback", StringComparison.Ordinal) =>
-                "; the server's certificate has expired, lacks the name in 'Host', or is from no trusted authority: " +
-                "set 'Root Certificate'",
+            AuthenticationException refusal
+                when refusal.Message.Contains("remote certificate", StringComparison.Ordinal) =>
+                "; the server's certificate has expired, lacks the server's name, or is from no trusted authority: " +
+                AuthorityRemedy(failure),
             _ when IsOtherProduct(failure) =>
                 "; this is not a PostgreSQL server. For MariaDB or MySQL, begin the connection string with " +
                 "'Invariant=MySql.Data.MySqlConnector;'",
             _ => "",
         };
     }
+
+    /// <summary>The drivers of the other databases fail in the same way, but have other keywords.</summary>
+    private static string AuthorityRemedy(Exception failure) => failure.GetType().Name switch
+    {
+        "MySqlException" => "set 'SslCa'",
+        "SqlException" => "set 'Server Certificate'",
+        _ => "set 'Root Certificate'",
+    };
 
     /// <summary>Adds what to do, where the server's message does not say it.</summary>
     private static string Advice(PostgresException answer, bool sent) => answer.SqlState switch

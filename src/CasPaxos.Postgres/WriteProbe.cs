@@ -10,9 +10,38 @@ internal sealed class WriteProbe(TimeProvider time)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
+    /// <summary>Longer than the time between two health checks.</summary>
+    private static readonly TimeSpan FullDiskMemory = TimeSpan.FromMinutes(1);
+
     private readonly Lock _gate = new();
     private Task<string?>? _latest;
     private long _began;
+    private (string Message, long At)? _fullDisk;
+
+    /// <summary>
+    /// Says that a write has lately found no room; null if none has. The test cannot show that, because its small write
+    /// fits into pages that the server already has.
+    /// </summary>
+    public string? Warning
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _fullDisk is var (message, at) && time.GetElapsedTime(at) < FullDiskMemory
+                    ? $"A write has found no room in the last minute. Free or enlarge the database's disk. {message}"
+                    : null;
+            }
+        }
+    }
+
+    public void NoteFullDisk(AcceptorUnavailableException failure)
+    {
+        lock (_gate)
+        {
+            _fullDisk = (failure.Message, time.GetTimestamp());
+        }
+    }
 
     /// <summary>Returns the latest result, or tests again if it is too old.</summary>
     /// <param name="write">One small durable write.</param>

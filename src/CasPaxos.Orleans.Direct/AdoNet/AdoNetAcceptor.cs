@@ -24,6 +24,7 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
     private readonly SemaphoreSlim _witnessRoom = new(2);
     private readonly SemaphoreSlim _room;
     private readonly string _place;
+    private readonly SqlDialect _dialect;
     private readonly SlotIdentity _identity;
     private readonly SlotServers _servers;
     private readonly SessionPool _pool;
@@ -36,7 +37,7 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
         AdoNetDatabase database, string place, SlotIdentity identity, AdoNetLimits limits, SlotServers servers)
     {
         (_place, _identity, _servers, _room) = (place, identity, servers, new(limits.ConnectionsMax));
-        _pool = new(database, place, limits);
+        (_pool, _dialect) = (new(database, place, limits), database.Dialect);
         _guard = new(identity.ClusterId, identity.Incarnation, _replica);
         _marks = new(
             identity.Incarnation,
@@ -71,6 +72,12 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
         try
         {
             return await UseAsync(_room, session => AskAsync(session, batch), cancellationToken);
+        }
+        catch (AcceptorUnavailableException failure)
+            when (_dialect.IsFull(AdoNetDriver.NumberOf(failure.InnerException)))
+        {
+            _probe.NoteFullDisk(failure);
+            throw;
         }
         finally
         {
@@ -129,7 +136,7 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
             var status = await ReadStatusAsync(cancellationToken);
             return await _probe.AskAsync(ProveWriteAsync).WaitAsync(cancellationToken) is { } problem
                 ? status with { Problem = problem }
-                : status with { Warning = await _marks.FindWarningAsync() };
+                : status with { Warning = _probe.Warning ?? await _marks.FindWarningAsync() };
         }
         catch (AcceptorUnavailableException failure)
         {

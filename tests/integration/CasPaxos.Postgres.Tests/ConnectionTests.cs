@@ -99,21 +99,7 @@ public sealed class ConnectionTests(SharedServer shared)
         Assert.Contains("remove the setting", open.Message, StringComparison.Ordinal);
     }
 
-    [SkippableFact]
-    [Trait("Category", "Slow")]
-    [Trait("Category", "Timing")]
-    public async Task A_server_that_is_160_ms_away_is_reached_with_the_default_limits()
-    {
-        await using var acceptor = await shared.NewAcceptorAsync();
-        await using var proxy = new TcpProxy(shared.Server.Port) { Delay = TimeSpan.FromMilliseconds(80) };
-        var far = new NpgsqlConnectionStringBuilder(acceptor.ConnectionString) { Port = proxy.Port };
-
-        await using var cluster = await PostgresCluster.OpenAsync([far.ConnectionString + ";Timeout=60"]);
-        var reply = Assert.Single(await cluster.Acceptors[0].AskAsync([ReadCall("a")], default));
-
-        AssertEqual(new AcceptorReply.Report(Ballot.Zero, default), reply);
-    }
-
+    /// <summary>Only this store keeps prepared statements in its sessions, which a pooler would mix up.</summary>
     [SkippableTheory]
     [Trait("Category", "Slow")]
     [InlineData("session", "")]

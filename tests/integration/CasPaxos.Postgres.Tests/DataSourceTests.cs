@@ -7,7 +7,10 @@ using Npgsql;
 
 namespace CasPaxos.Postgres.Tests;
 
-/// <summary>How a process makes connections and shares them, and how the application can configure them.</summary>
+/// <summary>
+/// How a process makes connections and shares them, and how the application can configure them. Only this store shares
+/// a pool between providers, and has <c>ConfigureDataSource</c>. The suites of failures have what holds for all stores.
+/// </summary>
 [Collection(SharedServer.Name)]
 [Trait("Category", "Slow")]
 public sealed class DataSourceTests(SharedServer shared)
@@ -57,35 +60,6 @@ public sealed class DataSourceTests(SharedServer shared)
         }
 
         await UntilAsync(database, 3);
-    }
-
-    [SkippableFact]
-    public async Task A_busy_one_does_not_take_anothers_connections()
-    {
-        var database = await NewClusterAsync();
-        await using var blocker = NpgsqlDataSource.Create(database);
-        var options = new PostgresAcceptorOptions
-        {
-            ConnectionsMax = 1,
-            StatementTimeout = TimeSpan.FromSeconds(60),
-            ConnectTimeout = TimeSpan.FromSeconds(60),
-        };
-        await using var busy = await PostgresCluster.OpenAsync([database], options);
-        await using var other = await PostgresCluster.OpenAsync([database], options);
-        await PutAsync(busy);
-        await using var connection = await blocker.OpenConnectionAsync();
-        await using var transaction = await connection.BeginTransactionAsync();
-        await using var lockRow = new NpgsqlCommand(
-            "SELECT FROM caspaxos.register WHERE key = 'key' FOR UPDATE", connection);
-        await lockRow.ExecuteNonQueryAsync();
-        var client = new RegisterClient(busy.Configuration, [.. busy.Acceptors], options: PatientOptions.Client);
-        var blocked = client.PutAsync(Key, "blocked"u8.ToArray());
-
-        await PutAsync(other, "another key");
-
-        Assert.False(blocked.IsCompleted);
-        await transaction.RollbackAsync();
-        await blocked;
     }
 
     [SkippableFact]

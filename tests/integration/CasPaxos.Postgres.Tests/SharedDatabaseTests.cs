@@ -77,37 +77,7 @@ public sealed class SharedDatabaseTests(SharedServer shared)
         AssertEqual(new AcceptorReply.Accepted(B(1)), await acceptor.AcceptAsync("a", B(1), "v"));
     }
 
-    [SkippableFact]
-    public async Task A_pool_that_does_not_reset_its_sessions_gets_them_back_as_they_were()
-    {
-        await using var owner = await shared.NewAcceptorAsync();
-        await using var source = NpgsqlDataSource.Create(
-            $"{owner.ConnectionString};No Reset On Close=true;Maximum Pool Size=1;Timeout=120");
-        await ExecuteAsync(source, "SET search_path = shop, \"Old Shop\"; SET lock_timeout = '7s'");
-        var before = await ExecuteAsync(source, Session);
-
-        await using (var cluster = await PostgresCluster.OpenAsync([source], Patient))
-        {
-            Assert.Equal(before, await ExecuteAsync(source, Session));
-            await cluster.Acceptors[0].AskAsync([ReadCall("a")], default);
-        }
-
-        Assert.Equal(before, await ExecuteAsync(source, Session));
-    }
-
-    [SkippableFact]
-    [Trait("Category", "Slow")]
-    public async Task An_idle_replica_returns_its_connections_to_the_pool_of_the_application()
-    {
-        await using var owner = await shared.NewAcceptorAsync();
-        await using var source = NpgsqlDataSource.Create($"{owner.ConnectionString};Maximum Pool Size=1;Timeout=40");
-        await using var cluster = await PostgresCluster.OpenAsync([source], Patient);
-        await cluster.Acceptors[0].AskAsync([ReadCall("a")], default);
-
-        Assert.Equal("0", await ExecuteAsync(source, "SHOW statement_timeout"));
-        Assert.IsType<AcceptorReply.Report>((await cluster.Acceptors[0].AskAsync([ReadCall("a")], default))[0]);
-    }
-
+    /// <summary>Only this store refuses poolers. The other one works behind them, which its ProxySuite tests.</summary>
     [SkippableTheory]
     [InlineData(true)]
     [InlineData(false)]

@@ -22,7 +22,7 @@ public class LoggedProcess : IAsyncDisposable, ILeftover
         ArgumentNullException.ThrowIfNull(line);
         Log = log;
         Environment = new Dictionary<string, string>(environment ?? new Dictionary<string, string>());
-        _start = () => ProcessLog.Start(log, line, start =>
+        _start = () => ProcessLog.Start(log, [.. line, .. FurtherArguments], start =>
         {
             foreach (var (name, value) in Environment)
             {
@@ -37,6 +37,9 @@ public class LoggedProcess : IAsyncDisposable, ILeftover
 
     /// <summary>The added environment variables. A change takes effect at the next start.</summary>
     protected IDictionary<string, string> Environment { get; }
+
+    /// <summary>Follow the other arguments. A change takes effect at the next start.</summary>
+    protected IReadOnlyList<string> FurtherArguments { get; set; } = [];
 
     /// <summary>The process id; null if the process is not running.</summary>
     public int? Id => _process is { HasExited: false } running ? running.Id : null;

@@ -135,6 +135,13 @@ public sealed class MariaDbServer : LoggedProcess, ITestServer
         }
     }
 
+    /// <summary>Restarts the server with further options, which it keeps.</summary>
+    public Task RestartWithAsync(params string[] settings)
+    {
+        FurtherArguments = settings;
+        return RestartAsync();
+    }
+
     /// <summary>Restarts the server as a promoted standby is: with the same tables, and another identity.</summary>
     public async Task PromoteAsync()
     {

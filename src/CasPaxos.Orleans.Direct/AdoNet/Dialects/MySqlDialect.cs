@@ -106,6 +106,9 @@ internal sealed partial class MySqlDialect : SqlDialect
 
     public override bool IsOtherServer(int error) => error is OutOfRange;
 
+    // The disk is full, a table is full, or MySQL has not waited for room.
+    public override bool IsFull(int error) => error is 1021 or 1114 or 3675;
+
     // The table is full or missing, a right is missing, a lock has timed out, or the server is read-only.
     public override bool IsRolledBack(int error) => error is 1114 or 1146 or 1142 or 1205 or 1290;
 

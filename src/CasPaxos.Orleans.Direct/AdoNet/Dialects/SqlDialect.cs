@@ -103,6 +103,9 @@ internal abstract class SqlDialect
     /// <remarks>A write may still have taken effect, because a proxy may have sent it to the former server.</remarks>
     public abstract bool IsOtherServer(int error);
 
+    /// <summary>True if an error says that a table or a log cannot grow.</summary>
+    public abstract bool IsFull(int error);
+
     /// <summary>True if an error proves that the statement was rolled back.</summary>
     public abstract bool IsRolledBack(int error);
 

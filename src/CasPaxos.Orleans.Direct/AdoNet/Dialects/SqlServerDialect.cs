@@ -138,6 +138,9 @@ internal sealed class SqlServerDialect : SqlDialect
 
     public override bool IsOtherServer(int error) => error is OtherServer;
 
+    // There is no room for a page, for an object, or in the transaction log.
+    public override bool IsFull(int error) => error is 1101 or 1105 or 9002;
+
     // A table or a right is missing, the file is full, a lock has timed out, or the database is read-only.
     public override bool IsRolledBack(int error) => error is 208 or 229 or 1105 or 1222 or 3906;
 

@@ -104,6 +104,19 @@ public abstract class SettingSuite(FailingServers servers) : FailureSuite(server
     }
 
     [SkippableFact]
+    public async Task A_table_that_cannot_grow_shows_in_the_status_although_small_writes_succeed()
+    {
+        var cluster = await StartOneAsync();
+        await Admin.BreakGrowthAsync(Database);
+
+        await FailAsync(cluster.Slots[0].Acceptor.AcceptAsync("new", B(1), "v"));
+        var status = await StatusAsync(cluster);
+
+        Assert.Null(status.Problem);
+        Assert.Contains("no room", status.Warning);
+    }
+
+    [SkippableFact]
     public async Task A_replica_that_answers_reads_and_cannot_write_is_not_well()
     {
         var cluster = await StartOneAsync();

@@ -9,6 +9,7 @@ namespace CasPaxos.Testing.Databases;
 public abstract class DatabaseAdmin : IAsyncDisposable
 {
     private readonly TestScope _scope = new();
+    private ServerFolder? _smallDisk;
 
     public abstract ITestServer Server { get; }
 
@@ -23,6 +24,18 @@ public abstract class DatabaseAdmin : IAsyncDisposable
 
     /// <summary>A part of the server's message for a wrong password.</summary>
     public abstract string WrongPassword { get; }
+
+    /// <summary>The keyword of a connection string for the file of a trusted authority.</summary>
+    public abstract string AuthorityKeyword { get; }
+
+    /// <summary>The keyword of a connection string for the seconds that a connection may take to open.</summary>
+    public abstract string TimeoutKeyword { get; }
+
+    /// <summary>A statement that changes settings of its session, which a replica sets too.</summary>
+    public abstract string ChangeSession { get; }
+
+    /// <summary>A query for the id of its session and the settings that a replica sets, as one text.</summary>
+    public abstract string ReadSession { get; }
 
     protected abstract string DataFolder { get; }
 
@@ -50,6 +63,9 @@ public abstract class DatabaseAdmin : IAsyncDisposable
 
     /// <summary>Returns a pool of an application.</summary>
     public abstract DbDataSource CreateDataSource(string database, string user, string password);
+
+    /// <summary>Returns a pool of the superuser with one session, which it does not reset between two uses.</summary>
+    public abstract DbDataSource CreateSingleSessionPool(string database);
 
     /// <summary>Returns a pool of an application, which asks for the password for each new connection.</summary>
     public abstract DbDataSource CreateDataSource(string database, string user, Func<string> password);
@@ -92,6 +108,9 @@ public abstract class DatabaseAdmin : IAsyncDisposable
     /// <summary>Makes the write of a health check fail with "No space left on device", or undoes that.</summary>
     public abstract Task BreakTestWriteAsync(string database, bool broken);
 
+    /// <summary>Makes each new register fail with the product's error for a full disk.</summary>
+    public abstract Task BreakGrowthAsync(string database);
+
     /// <summary>Removes the replica's tables.</summary>
     public abstract Task WipeAsync(string database);
 
@@ -103,6 +122,23 @@ public abstract class DatabaseAdmin : IAsyncDisposable
 
     /// <summary>Locks the row of a register, until the returned connection is disposed.</summary>
     public abstract Task<DbConnection> LockAsync(string database, string key);
+
+    /// <summary>Restarts the server with a certificate.</summary>
+    public abstract Task ServeTlsAsync(TestCertificate certificate);
+
+    /// <summary>Restarts the server with its files on a file system of their own.</summary>
+    /// <exception cref="NotSupportedException">This user cannot mount one.</exception>
+    public async Task MoveToSmallDiskAsync()
+    {
+        _smallDisk = await ServerFolder.CreateAsync(sizeLimit: 256 << 20, inMemory: false);
+        await Server.KillAsync();
+        await Processes.RunAsync(Processes.Command("mv", DataFolder, _smallDisk.Data));
+        Directory.CreateSymbolicLink(DataFolder, _smallDisk.Data);
+        await Server.RestartAsync();
+    }
+
+    /// <summary>Fills that file system, or undoes that.</summary>
+    public Task FillDiskAsync(bool full) => full ? _smallDisk!.FillAsync() : Task.Run(_smallDisk!.Free);
 
     /// <summary>Copies the files of the running server, as a snapshot of its disk does.</summary>
     /// <returns>The folder of the copy.</returns>
@@ -137,6 +173,7 @@ public abstract class DatabaseAdmin : IAsyncDisposable
     {
         GC.SuppressFinalize(this);
         await ((IAsyncDisposable)Server).DisposeAsync();
+        _smallDisk?.Remove();
         await _scope.DisposeAsync();
     }
 

@@ -20,6 +20,16 @@ public sealed class MySqlAdmin(MariaDbServer server) : DatabaseAdmin
 
     public override string WrongPassword => "Access denied";
 
+    public override string AuthorityKeyword => "SslCa";
+
+    public override string TimeoutKeyword => "Connection Timeout";
+
+    public override string ChangeSession => "SET sql_mode = 'ANSI', innodb_lock_wait_timeout = 7, sql_safe_updates = 1";
+
+    public override string ReadSession =>
+        "SELECT CONCAT_WS(' ', CONNECTION_ID(), @@sql_mode, @@innodb_lock_wait_timeout, @@lock_wait_timeout, " +
+        "@@sql_safe_updates, @@autocommit, @@character_set_results)";
+
     protected override string DataFolder => server.DataFolder;
 
     public override string ConnectionString(string database) =>
@@ -30,6 +40,9 @@ public sealed class MySqlAdmin(MariaDbServer server) : DatabaseAdmin
 
     public override DbDataSource CreateDataSource(string database, string user, Func<string> password) =>
         new RotatingSource(() => $"{server.ConnectionString(database)};User ID={user};Password={password()}");
+
+    public override DbDataSource CreateSingleSessionPool(string database) => new MySqlDataSource(
+        $"{server.ConnectionString(database)};ConnectionReset=false;Maximum Pool Size=1;Connection Timeout=120");
 
     public override Task<object?> QueryAsync(string sql, string? database = null) =>
         server.QueryAsync(sql, database ?? "mysql");
@@ -77,6 +90,9 @@ public sealed class MySqlAdmin(MariaDbServer server) : DatabaseAdmin
     public override Task BreakTestWriteAsync(string database, bool broken) =>
         FailAsync(database, broken, "INSERT", "caspaxos_mark", "No space left on device");
 
+    public override Task BreakGrowthAsync(string database) =>
+        FailAsync(database, broken: true, "INSERT", "caspaxos_register", "The table is full", error: 1114);
+
     public override Task WipeAsync(string database) => EachTableAsync("DROP TABLE {0}", database);
 
     public override async Task<Func<Task>> DumpAsync(string database)
@@ -90,6 +106,14 @@ public sealed class MySqlAdmin(MariaDbServer server) : DatabaseAdmin
 
     public override Task PromoteAsync() => server.PromoteAsync();
 
+    public override async Task ServeTlsAsync(TestCertificate certificate)
+    {
+        ArgumentNullException.ThrowIfNull(certificate);
+        var file = Path.Combine(DataFolder, "own.pem");
+        await File.WriteAllTextAsync(file, certificate.Pem + certificate.Key);
+        await server.RestartWithAsync($"--ssl-cert={file}", $"--ssl-key={file}");
+    }
+
     public override Task<DbConnection> LockAsync(string database, string key) => BeginAsync(
         new MySqlConnection($"{server.ConnectionString(database)};Pooling=false"),
         $"SELECT 1 FROM caspaxos_register WHERE register_key = '{key}' FOR UPDATE");
@@ -99,11 +123,12 @@ public sealed class MySqlAdmin(MariaDbServer server) : DatabaseAdmin
 
     private Task<object?> EachTableAsync(string sql, string database) => QueryAsync(Each(sql), database);
 
-    private Task<object?> FailAsync(string database, bool broken, string change, string table, string message) =>
+    private Task<object?> FailAsync(
+        string database, bool broken, string change, string table, string message, int error = 1644) =>
         QueryAsync(
             broken
                 ? $"CREATE TRIGGER fail BEFORE {change} ON {table} FOR EACH ROW " +
-                    $"SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = '{message}'"
+                    $"SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = '{message}', MYSQL_ERRNO = {error}"
                 : "DROP TRIGGER fail",
             database);
 

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Runtime.Versioning;
 using Npgsql;
 
 namespace CasPaxos.Testing.Databases;
@@ -18,6 +19,18 @@ public sealed class PostgresAdmin(PostgresServer server) : DatabaseAdmin
 
     public override string WrongPassword => "password authentication failed";
 
+    public override string AuthorityKeyword => "Root Certificate";
+
+    public override string TimeoutKeyword => "Timeout";
+
+    public override string ChangeSession => "SET search_path = shop, \"Old Shop\"; SET lock_timeout = '7s'";
+
+    public override string ReadSession => """
+        SELECT string_agg(name || '=' || setting || ' from ' || source, ', ' ORDER BY name)
+               || (SELECT count(*) FROM pg_prepared_statements) || pg_backend_pid()
+          FROM pg_settings WHERE source <> 'default'
+        """;
+
     protected override string DataFolder => server.DataFolder;
 
     public static async Task<PostgresAdmin> StartAsync()
@@ -35,6 +48,9 @@ public sealed class PostgresAdmin(PostgresServer server) : DatabaseAdmin
     public override DbDataSource CreateDataSource(string database, string user, Func<string> password) =>
         new NpgsqlDataSourceBuilder($"Host=127.0.0.1;Port={Port};Database={database};Username={user}")
             .UsePasswordProvider(_ => password(), (_, _) => ValueTask.FromResult(password())).Build();
+
+    public override DbDataSource CreateSingleSessionPool(string database) =>
+        NpgsqlDataSource.Create($"{ConnectionString(database)};No Reset On Close=true;Maximum Pool Size=1;Timeout=120");
 
     public override Task<object?> QueryAsync(string sql, string? database = null) =>
         server.ExecuteAsync(sql, database ?? "postgres");
@@ -75,6 +91,9 @@ public sealed class PostgresAdmin(PostgresServer server) : DatabaseAdmin
     public override Task BreakTestWriteAsync(string database, bool broken) =>
         FailAsync(database, broken, "INSERT", "caspaxos.probe", "No space left on device");
 
+    public override Task BreakGrowthAsync(string database) =>
+        FailAsync(database, broken: true, "INSERT", "caspaxos.register", "could not extend file");
+
     public override Task WipeAsync(string database) => QueryAsync("DROP SCHEMA caspaxos CASCADE", database);
 
     public override async Task<Func<Task>> DumpAsync(string database)
@@ -88,6 +107,22 @@ public sealed class PostgresAdmin(PostgresServer server) : DatabaseAdmin
     }
 
     public override Task PromoteAsync() => server.PromoteAsync();
+
+    [UnsupportedOSPlatform("windows")]
+    public override async Task ServeTlsAsync(TestCertificate certificate)
+    {
+        ArgumentNullException.ThrowIfNull(certificate);
+        foreach (var (name, text) in new[] { ("server.crt", certificate.Pem), ("server.key", certificate.Key) })
+        {
+            // The server writes the files, because it must own its key.
+            var path = Path.Combine(DataFolder, name);
+            await QueryAsync($"COPY (SELECT regexp_split_to_table('{text}', E'\\n')) TO '{path}'");
+            File.SetUnixFileMode(path, UnixFileMode.UserRead);
+        }
+
+        await QueryAsync("ALTER SYSTEM SET ssl = on");
+        await server.RestartAsync();
+    }
 
     public override Task<DbConnection> LockAsync(string database, string key) => BeginAsync(
         new NpgsqlConnection($"{ConnectionString(database)};Pooling=false"),
