@@ -21,7 +21,7 @@ builder.UseOrleans(silo =>
         .ConfigureEndpoints(
             IPAddress.Parse(settings["Silo:AdvertisedIPAddress"] ?? "127.0.0.1"),
             settings.GetValue<int>("Silo:SiloPort"),
-            gatewayPort: 0);
+            settings.GetValue<int>("Silo:GatewayPort"));
     if (!settings.GetValue<bool>("Silo:KeepsTimeouts") && !Defaults.AreKept)
     {
         Timeouts.Shorten(silo, settings.GetValue<bool>("Silo:IsCrowded"));

@@ -32,6 +32,9 @@ internal abstract class ChaosCluster : IAsyncDisposable
 
     public SiloProcessCluster Silos => _silos!;
 
+    /// <summary>Makes a client one of a zone; null if the silos have no zones.</summary>
+    public virtual Action<IClientBuilder, string>? JoinZone => null;
+
     public static async Task<ChaosCluster> StartAsync(StoreKind store)
     {
         ChaosCluster cluster = store switch

@@ -44,8 +44,9 @@ internal sealed class ChaosRun(StoreKind store, TimeSpan length, int seed, int w
             }
 
             _loads = [.. clients.Select((own, silo) => new SiloLoad(silo, own.Registers, workers, seed))];
-            await using var zones = new ZoneClients();
-            await zones.StartAsync(store == StoreKind.Embedded ? cluster.Silos.Nodes : []);
+            await using var zones = new ZoneClients(
+                static (grains, grain) => grains.GetGrain<IEchoGrain>(grain).PingAsync());
+            await (cluster.JoinZone is { } join ? zones.StartAsync(join) : Task.CompletedTask);
             await using var stalls = new MachineStalls();
             await LoadAsync(cluster, plan, stalls, zones);
         }

@@ -9,6 +9,10 @@ internal sealed class NodeChaosCluster : ChaosCluster
     private readonly int[] _ports = [.. Enumerable.Range(0, Slots).Select(_ => FreePorts.Next())];
 
     /// <inheritdoc/>
+    public override Action<IClientBuilder, string> JoinZone =>
+        (client, zone) => ZoneClients.UseNodes(client, Silos.Nodes, zone);
+
+    /// <inheritdoc/>
     protected override ITestServer? ServerOf(int slot) => null;
 
     /// <inheritdoc/>

@@ -9,11 +9,13 @@ using Orleans.Configuration;
 namespace CasPaxos.Orleans.Chaos;
 
 /// <summary>
-/// One client in the zone of each node, with default settings. It calls the same grains all the time, so it leaves its
-/// zone when its silo fails. A register client would not do, because its calls end on the silo of its gateway.
+/// One client in each of three zones, with default settings. It calls the same grains all the time, so it leaves its
+/// zone when the silos there fail. A register client would not do, because its calls end on the silo of its gateway.
 /// </summary>
-internal sealed class ZoneClients : IAsyncDisposable
+/// <param name="call">Calls the grain with a number.</param>
+internal sealed class ZoneClients(Func<IGrainFactory, int, Task> call) : IAsyncDisposable
 {
+    private const int Zones = 3;
     private const int Grains = 30;
 
     /// <summary>Below the minute for which a silo holds back the answers to a client that has left it.</summary>
@@ -25,14 +27,24 @@ internal sealed class ZoneClients : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private Task _calling = Task.CompletedTask;
 
-    public static string ZoneOf(int node) => $"zone-{node}";
+    public static string ZoneOf(int number) => $"zone-{number}";
 
-    public async Task StartAsync(IReadOnlyList<Uri> nodes)
+    /// <summary>Lets a client of a zone find its gateways by asking nodes.</summary>
+    public static IClientBuilder UseNodes(IClientBuilder client, IEnumerable<Uri> nodes, string zone) =>
+        client.UseCasPaxosCluster(options =>
+        {
+            nodes.ToList().ForEach(node => options.Nodes.Add(node.OriginalString));
+            options.ClientSecrets.Add(SiloProcessCluster.ClientSecret);
+            options.Zone = zone;
+        });
+
+    /// <param name="join">Tells a client where the cluster is, and which zone is its own.</param>
+    public async Task StartAsync(Action<IClientBuilder, string> join)
     {
-        for (var node = 0; node < nodes.Count; node++)
+        for (var zone = 0; zone < Zones; zone++)
         {
             var log = new RecordingLogger();
-            _clients.Add((Build(nodes, ZoneOf(node), log), log));
+            _clients.Add((Build(join, ZoneOf(zone), log), log));
             await _clients[^1].Host.StartAsync();
         }
 
@@ -61,30 +73,25 @@ internal sealed class ZoneClients : IAsyncDisposable
         }
     }
 
-    private static IHost Build(IReadOnlyList<Uri> nodes, string zone, RecordingLogger log)
+    private static IHost Build(Action<IClientBuilder, string> join, string zone, RecordingLogger log)
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Logging.AddProvider(log).SetMinimumLevel(LogLevel.None).AddFilter("CasPaxos", LogLevel.Information);
-        return builder.UseOrleansClient(client => client
-            .Configure<ClusterOptions>(static ids => ids.ClusterId = ids.ServiceId = SiloProcessCluster.ClusterId)
-            .UseCasPaxosCluster(options =>
-            {
-                nodes.ToList().ForEach(node => options.Nodes.Add(node.OriginalString));
-                options.ClientSecrets.Add(SiloProcessCluster.ClientSecret);
-                options.Zone = zone;
-            })).Build();
+        builder.Services.Configure<ClusterOptions>(
+            static ids => ids.ClusterId = ids.ServiceId = SiloProcessCluster.ClusterId);
+        return builder.UseOrleansClient(client => join(client, zone)).Build();
     }
 
-    private static async Task<bool> CallAsync(IHost client, int grain)
+    private async Task<bool> CallAsync(IHost client, int grain)
     {
-        var call = client.Services.GetRequiredService<IGrainFactory>().GetGrain<IEchoGrain>(grain).PingAsync();
-        await call.WaitAsync(CallMax).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return call.IsCompletedSuccessfully;
+        var answer = call(client.Services.GetRequiredService<IGrainFactory>(), grain);
+        await answer.WaitAsync(CallMax).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return answer.IsCompletedSuccessfully;
     }
 
-    private async Task<string?> FindProblemAsync(int node)
+    private async Task<string?> FindProblemAsync(int zone)
     {
-        var (host, log) = _clients[node];
+        var (host, log) = _clients[zone];
         for (var clock = Stopwatch.StartNew(); ; await Task.Delay(500))
         {
             var isAway = log.Ids.LastOrDefault(static id => id is 5011 or 5012) == 5011;
@@ -97,7 +104,7 @@ internal sealed class ZoneClients : IAsyncDisposable
 
             if (clock.Elapsed > Patience)
             {
-                return $"the client of {ZoneOf(node)} is {(isAway ? "not " : "")}in its zone, and {failed} of " +
+                return $"the client of {ZoneOf(zone)} is {(isAway ? "not " : "")}in its zone, and {failed} of " +
                     $"{Grains} grains do not answer it";
             }
         }

@@ -12,7 +12,11 @@ public static class DatabaseSilos
     /// <summary>Starts a silo for each database, initialises the cluster, and waits until all are ready.</summary>
     /// <param name="databases">The connection strings of empty databases.</param>
     /// <param name="program">The program of the silos. Null for the host in <c>silo</c>.</param>
-    public static Task<SiloProcessCluster> StartAsync(IReadOnlyList<string> databases, string? program = null)
+    /// <param name="settingsOf">Returns further settings of a silo, by its number.</param>
+    public static Task<SiloProcessCluster> StartAsync(
+        IReadOnlyList<string> databases,
+        string? program = null,
+        Func<int, Dictionary<string, string>>? settingsOf = null)
     {
         ArgumentNullException.ThrowIfNull(databases);
         return SiloProcessCluster.StartNodesAsync(
@@ -21,7 +25,7 @@ public static class DatabaseSilos
                 Silos = databases.Count,
                 Program = program ?? Path.Combine(AppContext.BaseDirectory, "caspaxos-silo.dll"),
                 Settings = databases.Index().ToDictionary(static one => SettingOf(one.Index), static one => one.Item),
-                SettingsOf = static silo => new Dictionary<string, string>
+                SettingsOf = silo => new Dictionary<string, string>(settingsOf?.Invoke(silo) ?? [])
                 {
                     ["CasPaxos:Slot"] = silo.ToString(CultureInfo.InvariantCulture),
                 },

@@ -15,6 +15,10 @@ internal sealed class WeatherLoad(WeatherSilos silos) : IDisposable
     private readonly ConcurrentBag<long> _acknowledged = [];
     private long _last;
 
+    /// <summary>Lets an Orleans client write to a grain that is not part of this load.</summary>
+    public static Task CallOtherGrainAsync(IGrainFactory grains, int grain) =>
+        grains.GetGrain<IStateNumbersGrain>(Grains + grain).AddAsync(0);
+
     public Task RunAsync(CancellationToken stop) =>
         Task.WhenAll(Enumerable.Range(0, WeatherSilos.Count).Select(async silo =>
         {

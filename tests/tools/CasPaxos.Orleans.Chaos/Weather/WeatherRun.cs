@@ -74,16 +74,18 @@ internal sealed class WeatherRun(Sky sky, WeatherSilos silos, int seed, double? 
             EventRun.Report($"Seed {seed}. A packet takes {delay.TotalMilliseconds:F1} ms between two zones.");
             await silos.StartAllAsync();
             var writing = load.RunAsync(end.Token);
+            await using var zones = new ZoneClients(WeatherLoad.CallOtherGrainAsync);
+            await zones.StartAsync(WeatherSilos.JoinZone);
             foreach (var one in Enumerable.Range(0, rounds).SelectMany(_ => chosen is [] ? ShuffleAll() : chosen))
             {
                 // Old connections may still be silent when the next event begins.
                 await Task.Delay(TimeSpan.FromSeconds(_random.Next(4, 8)));
-                await silos.SettleAsync();
+                await SettleAsync(zones);
                 await (one < WeatherEvent.LastingPortCut ? CauseAsync(one) : OutlastAsync(one, load));
             }
 
             await Task.Delay(EvictionMax);
-            await silos.SettleAsync();
+            await SettleAsync(zones);
             await end.CancelAsync();
             await writing;
             EventRun.Report($"PASSED. {await load.CheckAsync()}");
@@ -96,6 +98,13 @@ internal sealed class WeatherRun(Sky sky, WeatherSilos silos, int seed, double? 
             EventRun.Report($"FAILED. {failure.Message} The logs are in {sky.Folder}.");
             return false;
         }
+    }
+
+    private async Task SettleAsync(ZoneClients zones)
+    {
+        await silos.SettleAsync();
+        var problems = string.Join("; ", await zones.FindProblemsAsync());
+        Expect.That(problems is "", $"After this event, {problems}.");
     }
 
     private WeatherEvent[] ShuffleAll()

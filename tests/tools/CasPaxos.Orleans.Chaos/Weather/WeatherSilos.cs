@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text.RegularExpressions;
 using CasPaxos.Orleans.Chaos.Application;
 using CasPaxos.Orleans.Testing;
+using Orleans.Configuration;
 
 namespace CasPaxos.Orleans.Chaos;
 
@@ -13,6 +14,8 @@ internal sealed partial class WeatherSilos(Sky sky, int? pauseLimit) : IAsyncDis
     public const int Nodes = Sky.Zones;
     public const int Count = 2 * Nodes;
     public const int SiloPort = 11111;
+
+    private const string ClusterId = "weather";
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
@@ -34,6 +37,9 @@ internal sealed partial class WeatherSilos(Sky sky, int? pauseLimit) : IAsyncDis
     public List<NodeDisk> Disks { get; } = [];
 
     public SiloProcess this[int silo] => _processes[silo]!;
+
+    public static void JoinZone(IClientBuilder client, string zone) => ZoneClients.UseNodes(client, Addresses, zone)
+        .Configure<ClusterOptions>(static ids => (ids.ServiceId, ids.ClusterId) = ("events", ClusterId));
 
     public Uri UrlOf(int silo) => new($"http://{sky.AddressOf(Places[silo])}:8080");
 
@@ -139,10 +145,13 @@ internal sealed partial class WeatherSilos(Sky sky, int? pauseLimit) : IAsyncDis
         {
             ["Workloads"] = Features.States,
             ["Silo:KeepsTimeouts"] = "true",
-            ["Silo:ClusterId"] = "weather",
+            ["Silo:ClusterId"] = ClusterId,
             ["Silo:AdvertisedIPAddress"] = UrlOf(silo).Host,
             ["Silo:SiloPort"] = $"{SiloPort}",
+            ["Silo:GatewayPort"] = "30000",
             ["Silo:HttpUrl"] = UrlOf(silo).GetLeftPart(UriPartial.Authority),
+            ["CasPaxos:Cluster:Zone"] = ZoneClients.ZoneOf(silo % Sky.Zones),
+            ["CasPaxos:Cluster:ClientSecrets:0"] = SiloProcessCluster.ClientSecret,
         };
         if (pauseLimit is not null)
         {
