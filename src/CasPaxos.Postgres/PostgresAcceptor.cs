@@ -288,7 +288,7 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDisposable, 
         {
             var connection = await ConnectAsync(lane, room, waitsLong: scans, cancellationToken);
             sent = true;
-            var answer = ExecuteAsync(lane, room, connection, toCommand, readAsync);
+            var answer = lane.ExecuteAsync(room, connection, toCommand, readAsync);
             try
             {
                 var patience = _options.StatementTimeout + _options.AnswerGrace;
@@ -366,35 +366,6 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDisposable, 
         var fresh = new ConnectionLane(pool, _options.ConnectionsMax);
         var found = Interlocked.CompareExchange(ref _lane, fresh, lane);
         return found == lane ? fresh : found;
-    }
-
-    /// <remarks>
-    /// Never cancels a statement. The driver cancels over a second connection, and blocks a thread of the process while
-    /// it waits for the server. A server that hangs would block one thread after another. The server's statement
-    /// timeout ends the statement, and the caller simply stops waiting.
-    /// </remarks>
-    private static async Task<T> ExecuteAsync<T>(
-        ConnectionLane lane,
-        SemaphoreSlim room,
-        NpgsqlConnection connection,
-        Func<NpgsqlConnection, NpgsqlCommand> toCommand,
-        Func<NpgsqlDataReader, Task<T>> readAsync)
-    {
-        try
-        {
-            await using var command = toCommand(connection);
-            await using var reader = await command.ExecuteReaderAsync(CancellationToken.None);
-            var result = await readAsync(reader);
-
-            // The server sends rows before it commits. Only the end of the answer says that they are durable (rule 3).
-            await reader.NextResultAsync(CancellationToken.None);
-            return result;
-        }
-        finally
-        {
-            await lane.Pool.GiveBackAsync(connection);
-            room.Release();
-        }
     }
 
     /// <summary>Ignores an answer that arrives late or never. Its connection stays in use until then.</summary>
