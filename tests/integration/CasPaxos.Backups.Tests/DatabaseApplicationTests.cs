@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 
 namespace CasPaxos.Backups.Tests;
 
-/// <summary>An application whose providers have databases of their own, as in docs/databases.md.</summary>
+/// <summary>An application whose providers have databases of their own, as in their reference.</summary>
 public sealed class DatabaseApplicationTests : IAsyncLifetime, IDisposable
 {
     private readonly TemporaryFolder _folder = new("caspaxos-application-");

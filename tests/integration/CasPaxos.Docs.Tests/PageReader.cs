@@ -37,8 +37,8 @@ internal sealed class PageReader : IAsyncDisposable
     public static Task<PageReader> OfAsync(string page) => page switch
     {
         "README.md" or "docs/http.md" => Task.FromResult(OfLocalCluster()),
-        "docs/databases.md" => Task.FromResult(OfDatabases()),
-        "docs/adonet.md" => Task.FromResult(OfMariaDb()),
+        "docs/databases.md" => Task.FromResult(OfDatabases(withPostgres: true)),
+        "docs/adonet.md" => Task.FromResult(OfDatabases(withPostgres: false)),
         "docs/moving.md" => OfGrainStorageAsync(),
         "docs/commands.md" => OfOperationsAsync(),
         "docs/production.md" => Task.FromResult(OfTlsDrill()),
@@ -244,31 +244,23 @@ internal sealed class PageReader : IAsyncDisposable
     ];
 
     /// <summary>Replaces folders and ports, because those of the page may be in use on this machine.</summary>
-    private static PageReader OfDatabases()
-    {
-        var shell = new PageShell();
-        var ports = shell.Scope.NextPorts(10) / 10;
-        return new PageReader(shell,
-        [
-            new Filling("/tmp/try", () => Path.Combine(shell.Folder.FullName, "try")),
-            new Filling("-p 550", () => $"-p {ports}"),
-            new Filling("Port=550", () => $"Port={ports}"),
-        ]);
-    }
-
-    /// <summary>The same for the servers that the guide to ADO.NET starts.</summary>
-    private static PageReader OfMariaDb()
+    private static PageReader OfDatabases(bool withPostgres)
     {
         Skip.If(MariaDbServer.SkipReason is not null, MariaDbServer.SkipReason);
         var shell = new PageShell();
-        var ports = shell.Scope.NextPorts(10) / 10;
         return new PageReader(
-            shell,
+            shell, [.. Of("shop", "--port=", "560"), .. withPostgres ? Of("try", "-p ", "550") : []]);
+
+        Filling[] Of(string folder, string option, string written)
+        {
+            var ports = shell.Scope.NextPorts(10) / 10;
+            return
             [
-                new Filling("/tmp/shop", () => Path.Combine(shell.Folder.FullName, "shop")),
-                new Filling("--port=560", () => $"--port={ports}"),
-                new Filling("Port=560", () => $"Port={ports}"),
-            ]);
+                new($"/tmp/{folder}", () => Path.Combine(shell.Folder.FullName, folder)),
+                new($"{option}{written}", () => $"{option}{ports}"),
+                new($"Port={written}", () => $"Port={ports}"),
+            ];
+        }
     }
 
     /// <summary>Provides the old storage with its table, and initialised databases for the slots.</summary>

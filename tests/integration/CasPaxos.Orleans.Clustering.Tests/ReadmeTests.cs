@@ -7,7 +7,7 @@ using Orleans.Configuration;
 
 namespace CasPaxos.Orleans.Clustering.Tests;
 
-/// <summary>The samples in docs/databases.md compile and run.</summary>
+/// <summary>The samples in docs/reference/databases.md compile and run.</summary>
 [Collection(DatabasesCollection.Name)]
 public sealed class ReadmeTests(RegisterDatabases databases)
 {
@@ -40,7 +40,7 @@ public sealed class ReadmeTests(RegisterDatabases databases)
     }
 
     [Theory]
-    [InlineData("docs/databases.md", "silo lines", "client lines")]
+    [InlineData("docs/reference/databases.md", "silo lines", "client lines")]
     public void The_pages_show_these_very_lines(string page, params string[] samples)
     {
         var text = File.ReadAllText(Checkout.PathOf(page));
