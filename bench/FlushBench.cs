@@ -30,12 +30,12 @@ internal static class FlushBench
     {
         await using var stores = await EmbeddedStores.CreateAsync(Path.GetTempPath());
         await using var server = await PostgresServer.StartAsync();
-        await using var table = await PostgresBench.PlainTableAsync(server.ConnectionString(), connections: 1);
+        await using var table = await PlainTable.CreateAsync(server.ConnectionString());
         var client = new RegisterClient(stores.Configuration, stores.Acceptors);
         (string Name, Func<RegisterKey, byte[], Task> Write)[] systems =
         [
             ("a node's store", (key, value) => Operations.AppliedAsync(client.PutAsync(key, value))),
-            ("PostgreSQL", (key, value) => PostgresBench.UpsertAsync(table, key, value)),
+            ("PostgreSQL", (key, value) => PlainTable.UpsertAsync(table, key, value)),
         ];
 
         // A log that still grows needs the journal for its new blocks. After these writes, both overwrite theirs.
