@@ -10,6 +10,9 @@ namespace CasPaxos.Client;
 /// <summary>Shows silos, slots and acceptors.</summary>
 internal static partial class StatusCommand
 {
+    public const string OnlyForAdmins =
+        "Only callers with the right Admin (CasPaxos:Access) see names, addresses and causes.";
+
     private static readonly Option<bool> MayStop = new("--may-stop")
     {
         Description = "Ends with exit code 9 unless one more replica may stop. For rolling restarts.",
@@ -20,13 +23,20 @@ internal static partial class StatusCommand
         Description = "Also lists the background jobs of each silo, with their last success and their last error.",
     };
 
+    private static readonly Option<bool> Details = new("--details")
+    {
+        Description = "Prints all tables, with epochs, acceptors, memory and certificates. This is the default " +
+            "without a terminal.",
+    };
+
     public static Command Create() => CommandLineProgram.Of(
         "status",
-        "Shows the silos, the replicas and the locations of their acceptors, and whether one more replica may stop. " +
+        "Shows the silos and the replicas, and whether one more replica may stop. " +
         "If a replica does not serve, shows why. Exit code 0 if there is a quorum, otherwise 4.",
         RunAsync,
         MayStop,
-        Jobs);
+        Jobs,
+        Details);
 
     private static async Task<int> RunAsync(CommandContext context)
     {
@@ -55,7 +65,16 @@ internal static partial class StatusCommand
         }
         else
         {
-            Print(context.Printer, status, warnings, exitCode == ExitCodes.Unavailable);
+            var lacksQuorum = exitCode == ExitCodes.Unavailable;
+            if (Console.IsOutputRedirected || context.Get(Details))
+            {
+                Print(context.Printer, status, warnings, lacksQuorum);
+            }
+            else
+            {
+                StatusScreen.Lines(status, warnings, lacksQuorum).ToList().ForEach(context.Printer.Line);
+            }
+
             JobTable.QueryLines(status.Silos).ToList().ForEach(context.Printer.Line);
             if (context.Get(Jobs))
             {
@@ -90,9 +109,7 @@ internal static partial class StatusCommand
             $"({status.Slots.Count(slot => slot.Serves)} of {status.Slots.Count} slots serve; prepare needs " +
             $"{status.PrepareQuorum}, accept {status.AcceptQuorum}{votes}" +
             $"{(status.Teams is null ? "" : " in team 0")})"));
-        var hasNodes = status.Slots.Any(slot => slot.Store is not null);
-        var isPiped = Console.IsOutputRedirected; // Scripts look for the same lines whatever the stores are.
-        printer.Line(StopRule.Describe(status.StopObstacle, hasNodes || isPiped ? "node" : "replica"));
+        printer.Line(StopRule.Describe(status.StopObstacle)); // Scripts look for the same line whatever the stores are.
         TeamTable.Lines(status.Teams, status.Slots).ToList().ForEach(printer.Line);
         if (status.Silos.Count > 0)
         {
@@ -102,23 +119,19 @@ internal static partial class StatusCommand
 
         if (status.Silos.Any(silo => silo.Address is null))
         {
-            printer.Line("Only callers with the right Admin (CasPaxos:Access) see names, addresses and causes.");
+            printer.Line(OnlyForAdmins);
         }
 
         printer.Line("");
         PrintAll(printer, SlotTable(status));
-        if (hasNodes)
+        if (status.Slots.Any(slot => slot.Store is not null))
         {
             printer.Line("");
             PrintAll(printer, StoreTable(status.Slots));
         }
 
-        // A direct connection also warns of each replica that it could not open.
-        var down = status.Slots.Where(slot => !slot.Serves && !isPiped)
-            .Select(slot => $"Replica {slot.Slot} ").ToList();
-        var others = warnings.Where(text => !down.Exists(name => text.StartsWith(name, StringComparison.Ordinal)));
         foreach (var line in DescribeProblems(status.Slots)
-            .Concat(others.Select(warning => Redaction.Apply($"Warning: {warning}"))))
+            .Concat(warnings.Select(warning => Redaction.Apply($"Warning: {warning}"))))
         {
             printer.Line(line);
         }
@@ -127,16 +140,22 @@ internal static partial class StatusCommand
     public static IEnumerable<string> DescribeProblems(IEnumerable<SlotStatusInfo> slots) =>
         from slot in Redact(slots)
         where !slot.Serves
-        let problem = Console.IsOutputRedirected ? slot.Problem : LeadingName().Replace(slot.Problem!, "")
-        select $"Slot {slot.Slot} does not serve: {problem}";
+        select Console.IsOutputRedirected
+            ? $"Slot {slot.Slot} does not serve: {slot.Problem}"
+            : DescribeForPeople(slot);
+
+    public static string DescribeForPeople(SlotStatusInfo slot) =>
+        slot.Problem!.Contains(" does not serve: ", StringComparison.Ordinal) // A node's store says that itself.
+            ? slot.Problem
+            : $"Replica {slot.Slot} does not serve: {LeadingName().Replace(slot.Problem, "")}";
 
     /// <summary>Masks passwords in the problems of slots.</summary>
     public static IEnumerable<SlotStatusInfo> Redact(IEnumerable<SlotStatusInfo> slots) =>
         slots.Select(slot => slot with { Problem = slot.Problem is { } problem ? Redaction.Apply(problem) : null });
 
-    public static TextTable SiloTable(IEnumerable<SiloStatusInfo> silos)
+    public static TextTable SiloTable(IEnumerable<SiloStatusInfo> silos, string replica = "SLOT")
     {
-        var table = new TextTable("SILO", "NAME", "STATE", "SLOT", "VERSION");
+        var table = new TextTable("SILO", "NAME", "STATE", replica, "VERSION");
         foreach (var silo in silos)
         {
             table.Add(silo.Address ?? "-", silo.Name ?? "-", silo.State, Text(silo.Slot), silo.Version ?? "-");

@@ -17,8 +17,9 @@ public sealed class DirectFailureTests(PostgresFixture postgres)
         {
             var put = await postgres.RunAsync("put", "failing/one", "v");
             var status = await postgres.RunAsync("status");
-            var shown = await CliProcess.OnTerminalAsync(
-                "status", "--direct", string.Join('|', postgres.Cluster.Servers.Select(one => one.ConnectionString())));
+            var databases = string.Join('|', postgres.Cluster.Servers.Select(one => one.ConnectionString()));
+            var shown = await CliProcess.OnTerminalAsync("status", "--direct", databases);
+            var details = await CliProcess.OnTerminalAsync("status", "--details", "--direct", databases);
 
             Assert.True(put.ExitCode == 0, put.ToString());
             Assert.Equal(0, status.ExitCode);
@@ -26,7 +27,10 @@ public sealed class DirectFailureTests(PostgresFixture postgres)
             Assert.Contains("No node may stop.", status.Text);
             Assert.Contains("Warning: Replica 1", status.Text);
             Assert.Contains("No replica may stop.", shown.Text);
-            Assert.DoesNotContain("Replica 1", shown.Text);
+            Assert.Matches("NEEDS ATTENTION: 2 of 3 replicas serve(?s:.*)Replica 1 does not serve", shown.Text);
+            Assert.Contains("cluster replace --slot 1", shown.Text);
+            Assert.DoesNotMatch("Warning: Replica 1|FLOOR|Slot", shown.Text);
+            Assert.Contains("VERSION FLOOR", details.Text);
         }
         finally
         {
