@@ -151,7 +151,7 @@ internal sealed class Admission
                         Math.Max(found, _options.Memory.UnknownRecordBytes), _unknownBytes - (_unknownBytes / 8));
                 }
 
-                _limit.Ended(place.Since, _inside--);
+                _limit.Ended(place.AdmittedAt!.Value, _inside--);
                 LetInWaiting();
             }
         }
@@ -277,10 +277,10 @@ internal sealed class Admission
     private void LetIn(Place place)
     {
         (place.IsInside, place.HasGivenUp) = (true, false);
-        place.Since = _time.GetTimestamp();
+        place.AdmittedAt = _time.GetTimestamp();
         if (place.Work == Work.Activation)
         {
-            (place.ActivatedAt, place.FirstWriteAt) = (place.Since, null);
+            (place.ActivatedAt, place.FirstWriteAt) = (place.AdmittedAt, null);
         }
 
         place.Bytes = place.IsUnknown ? Math.Max(place.Bytes, _unknownBytes) : place.Bytes;
@@ -355,8 +355,11 @@ internal sealed class Admission
         /// <summary>See <see cref="Demand.Timeout"/>.</summary>
         public TimeSpan? Timeout { get; set; }
 
-        /// <summary>When it has begun to wait, and later when it was admitted.</summary>
+        /// <summary>When it has begun to wait.</summary>
         public long Since { get; set; }
+
+        /// <summary>When it was last admitted; null if never.</summary>
+        public long? AdmittedAt { get; set; }
 
         /// <summary>When it was last admitted for an activation; null if never.</summary>
         public long? ActivatedAt { get; set; }

@@ -42,15 +42,16 @@ internal sealed class Backlog(TimeProvider time)
 {
     /// <summary>
     /// An activation is late once another one comes so much later. A shorter time would fail calls that the order of
-    /// arrival answers, and a longer one wastes more work on calls that activate several grains.
+    /// arrival answers within 15 s, and a longer one wastes more work on calls that activate several grains. A short
+    /// timeout shortens this and the times of the forecast in proportion.
     /// </summary>
-    public static readonly TimeSpan LateAfter = TimeSpan.FromSeconds(15);
+    public static readonly TimeSpan LateAfter = TimeSpan.FromSeconds(17);
 
     /// <summary>A shorter wait says too little about the rate at which the backlog is served.</summary>
     private static readonly TimeSpan ForecastAfter = TimeSpan.FromSeconds(8);
 
     /// <summary>If a new activation would wait so long, the oldest one is late already.</summary>
-    private static readonly TimeSpan ForecastMax = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan ForecastMax = TimeSpan.FromSeconds(24);
 
     /// <summary>
     /// For so long after the first one, a new grain's writes probably belong to the call that woke it. The time does
@@ -153,15 +154,22 @@ internal sealed class Backlog(TimeProvider time)
 
         _turn = (_turn + 1) % TurnsPerCycle;
         var owner = Priority.Activation + _turn;
-        return owner <= Priority.Other && this[owner].Count > 0 ? owner
+        return owner <= Priority.Other && this[owner].First is { } first && !IsBusyWriter(first.Value) ? owner
             : _turn % 4 != 0 && this[Priority.Write].First is { } write && IsDue(write.Value) ? Priority.Write
             : this[Priority.WriteOfNewGrain].Count > 0 ? Priority.WriteOfNewGrain
             : FindOldest();
     }
 
     /// <summary>
-    /// With a short timeout, activations are shed before they are late, and a write in line with them would be too. It
-    /// may need half of its time in reserve, so it passes them before that, in three turns of four.
+    /// True for a grain that would pass the same activation again. Quick answers make it write more, which can turn a
+    /// backlog into an overload. Once there is one, its writes go before the activations that are shed anyway.
+    /// </summary>
+    private bool IsBusyWriter(Place place) => place.Work == Work.Write
+        && place.AdmittedAt >= this[Priority.Activation].First?.Value.Since && !IsOldestLate(this[Priority.Activation]);
+
+    /// <summary>
+    /// With a short timeout, a write in line with the activations would be shed with them. It may need half of its time
+    /// in reserve, so it passes them before that, in three turns of four.
     /// </summary>
     private bool IsDue(Place write) => time.GetElapsedTime(write.Since) >= write.Timeout / 3;
 
@@ -170,9 +178,10 @@ internal sealed class Backlog(TimeProvider time)
     {
         var oldest = activations.First!.Value;
         var span = time.GetElapsedTime(oldest.Since, activations.Last!.Value.Since);
+        var share = Math.Min(1, oldest.Timeout / Deadline.BusyMax ?? 1);
         var served = _servedActivations - oldest.ServedBefore;
-        return oldest.Timeout is null
-            && (span >= LateAfter || (span >= ForecastAfter && span * activations.Count >= ForecastMax * served));
+        return span >= share * LateAfter
+            || (span >= share * ForecastAfter && span * activations.Count >= share * ForecastMax * served);
     }
 
     /// <summary>Late activations grow no older here. Otherwise other work would wait until it is shed too.</summary>

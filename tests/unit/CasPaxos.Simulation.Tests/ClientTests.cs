@@ -43,6 +43,19 @@ public sealed class ClientTests
     public void An_overload_that_fills_the_memory_for_activations_ends_in_time(long seed) =>
         Assert.Null(JudgeOverload(seed, static mix => mix with { MemoryBytes = 4 << 20 }));
 
+    [Theory]
+    [InlineData(148_346)]
+    [InlineData(153_286)]
+    public void An_overload_keeps_its_goodput_with_a_short_timeout_and_two_grains(long seed) =>
+        Assert.Null(ClientRun.Run(seed).Violation);
+
+    [Theory]
+    [InlineData(120_349)] // Four busy writers.
+    [InlineData(121_790)] // Eighty of them.
+    [InlineData(158_367)] // A burst during a slow spell.
+    public void A_backlog_that_the_order_of_arrival_answers_in_time_fails_no_call(long seed) =>
+        Assert.Null(ClientRun.Run(seed).Violation);
+
     /// <summary>Hashes of strings, and so the order of dictionaries, differ between processes.</summary>
     [Fact]
     public async Task Seeds_have_the_same_traces_in_another_process()

@@ -5,15 +5,18 @@ internal sealed class LoadJudge(ClientWorld world, Mix mix, List<SiloCall> calls
 {
     private const double GoodputMin = 0.7;
 
-    /// <summary>After an overload, its late activations are gone within 30 s, and the rest within 15 s more.</summary>
-    private const double RecoverySeconds = 45;
-
     private const double NormalSeconds = 8;
 
     private readonly List<SiloCall> _failed = calls.FindAll(static call => call.Failure is not null);
 
     /// <summary>If first come, first served answers every call of a grain within so long, none may fail.</summary>
     private double PromisedSeconds => mix.Timeout / 3 ?? 15;
+
+    /// <summary>
+    /// After an overload, its late activations are gone within 30 s, and the rest within 15 s more. The second grain of
+    /// a late call can wait for 30 s too.
+    /// </summary>
+    private double RecoverySeconds => mix.TwoGrainShare > 0 ? 60 : 45;
 
     /// <summary>Returns the answered visits of an overload, over those that the stores could have served.</summary>
     public static double GoodputOf(Mix mix, List<SiloCall> calls) =>
@@ -89,7 +92,7 @@ internal sealed class LoadJudge(ClientWorld world, Mix mix, List<SiloCall> calls
             world.Violate($"at three times the capacity, only {goodput:P0} of it ends in answered calls");
         }
 
-        if (RecoveryOf(mix, calls) is > RecoverySeconds and var seconds)
+        if (RecoveryOf(mix, calls) is var seconds && seconds > RecoverySeconds)
         {
             world.Violate($"{seconds:0} s after the overload, a call is still not normal");
         }

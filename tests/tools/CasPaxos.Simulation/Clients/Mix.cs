@@ -132,7 +132,7 @@ internal sealed record Mix(WorkloadKind Kind, StoreCosts Costs, int AttemptsMax)
             },
             WorkloadKind.Overload => mix with
             {
-                Phases = [(45, 3 * capacity), (55, capacity / 3)],
+                Phases = [(45, 3 * capacity), (70, capacity / 3)],
                 Timeout = AnyTimeout(),
 
                 // With two grains in every visit, a small heap misses the judge's bounds; see the capacity page.

@@ -58,6 +58,20 @@ internal static class ClientMutants
             From = 6,
         },
         new(
+            "short-timeout-keeps-order",
+            "With a short timeout, the turns go to activations whose calls can no longer end in time.",
+            new Patch(Backlog, "Math.Min(1, oldest.Timeout / Deadline.BusyMax ?? 1)", "1.0"))
+        {
+            From = 153_286,
+        },
+        new(
+            "busy-writer-keeps-its-turn",
+            "A few busy writers pass a backlog again and again, and so make an overload of it.",
+            new Patch(Backlog, "!IsBusyWriter(first.Value)", "first is not null"))
+        {
+            From = 120_349,
+        },
+        new(
             "class-without-own-turn",
             "A few reads wait behind the whole backlog of activations.",
             new Patch(Backlog, "owner <= Priority.Other &&", "false &&")),
