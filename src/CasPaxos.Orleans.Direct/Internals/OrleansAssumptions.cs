@@ -124,12 +124,6 @@ internal static class OrleansAssumptions
         new("Orleans.Runtime", Collector.TypeName, "activate grains after the clock was set back", static type =>
             Has<long>(type, Collector.PositionField)),
         new(
-            "Orleans.Runtime",
-            ActivationDirectory,
-            "deactivate grains after an undo",
-            static type => type.IsAssignableTo(typeof(IEnumerable<KeyValuePair<GrainId, IGrainContext>>)),
-            Service),
-        new(
             "Orleans.DurableJobs",
             "Orleans.DurableJobs.JobShardId",
             "recognize the journals of jobs",
@@ -149,13 +143,6 @@ internal static class OrleansAssumptions
                 && Value(type, "MaxDueTimeProperty") is Jobs.EndProperty
                 && Has<IDictionary>(type, Jobs.LoadedField)
                 && Has<IDictionary>(type, Jobs.OwnedField),
-            "CasPaxos.Orleans.Journaling"),
-        new(
-            "Orleans.DurableJobs",
-            Jobs.Receiver,
-            "keep jobs for absent classes",
-            static type => type.GetMethods()
-                .Any(static one => one.ReturnType.GenericTypeArguments is [{ Name: "DurableJobRunResult" }]),
             "CasPaxos.Orleans.Journaling"),
         new(
             "Orleans.Persistence.AdoNet",

@@ -22,6 +22,7 @@ namespace CasPaxos.Orleans;
 /// <item>Durable jobs can open a new shard twice, and use either copy.</item>
 /// <item>They read the owner of a shard again once they have forgotten it, and drop a shard that is another's.</item>
 /// <item>A job that is not retried stays in its shard, and asking to start an attempt of it changes nothing.</item>
+/// <item>A job runs through a call of a grain extension, which passes the outgoing filters.</item>
 /// <item>A shard refuses a call because of its disposal before it looks at the cancellation token.</item>
 /// <item>The reminder service ignores the rows of a read that ends after its stop.</item>
 /// <item>A grain gets no call before the last stage of its lifecycle has started.</item>
@@ -43,9 +44,6 @@ internal static class OrleansInternals
     public const string CancellationInterface = "Orleans.Runtime.IGrainCallCancellationExtension";
     public const string ManifestInterface = "Orleans.Runtime.IClusterManifestSystemTarget";
     public const string AdoNetStorage = "Orleans.Storage.AdoNetGrainStorage";
-
-    /// <summary>The service that lists the activations of a silo.</summary>
-    public const string ActivationDirectory = "Orleans.Runtime.ActivationDirectory";
 
     /// <summary>The service that lists the grain types. A client calls it when it connects.</summary>
     public static GrainType Manifest { get; } = GrainType.Create("sys.svc.manifest");
@@ -181,9 +179,6 @@ internal static class OrleansInternals
         public const string AdoptedTimeProperty = "DurableJobsLastAdoptedTime";
         public const string StartProperty = "DurableJobsMinDueTime";
         public const string EndProperty = "DurableJobsMaxDueTime";
-
-        /// <summary>The extension that runs a job. Its call is recognized by the type of its result.</summary>
-        public const string Receiver = "Orleans.DurableJobs.IDurableJobReceiverExtension";
 
         public const string ShardManager = "Orleans.DurableJobs.JournaledJobShardManager";
 

@@ -29,12 +29,13 @@ internal sealed partial class AbsentTargets(IServiceProvider services, ILogger<A
     private TimeProvider Time => field ??=
         services.GetKeyedService<TimeProvider>(DurableJobTimeProviderNames.DurableJobs) ?? TimeProvider.System;
 
-    public Task Invoke(IOutgoingGrainCallContext context) =>
-        context.Request.GetInterfaceType().Assembly == typeof(DurableJobRunResult).Assembly
-        && context.InterfaceMethod.ReturnType.GenericTypeArguments is [var result]
-        && result == typeof(DurableJobRunResult)
-            ? RunAsync(context)
-            : context.Invoke();
+    public Task Invoke(IOutgoingGrainCallContext context) => RunsJob(context) ? RunAsync(context) : context.Invoke();
+
+    /// <summary>Judges only by public types. The cheapest test comes first, because all calls pass here.</summary>
+    private static bool RunsJob(IOutgoingGrainCallContext call) => call.Grain is IGrainExtension
+        && call.Request.GetArgumentCount() > 0 && call.Request.GetArgument(0) is IJobRunContext
+        && call.InterfaceMethod.ReturnType.GenericTypeArguments is [var result]
+        && result == typeof(DurableJobRunResult);
 
     private async Task RunAsync(IOutgoingGrainCallContext context)
     {

@@ -33,6 +33,7 @@ internal sealed class ContinuousSettings(IOptions<CasPaxosOptions> options) : IC
         services.AddSingleton<ContinuousWatch>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, ContinuousSchedule>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, UndoWatch>();
+        LocalActivations.AddTo(services);
         services.AddTransient<IConfigurationValidator, ContinuousSettings>();
     }
 

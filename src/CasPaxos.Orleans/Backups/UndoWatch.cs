@@ -133,18 +133,17 @@ internal sealed partial class UndoWatch : ILifecycleParticipant<ISiloLifecycle>
 
         // The name of a journal does not show at which slash its type ends.
         var mayBeLongerType = notice.Key?.Contains('/', StringComparison.Ordinal) == true;
-        var directory = typeof(Silo).Assembly.GetType(OrleansInternals.ActivationDirectory, throwOnError: true)!;
-        var grains = ((IEnumerable<KeyValuePair<GrainId, IGrainContext>>)_services.GetRequiredService(directory))
-            .Where(one => one.Key.Type == type
-                ? notice.Key is null || $"{one.Key.Key}" == notice.Key
-                : mayBeLongerType && $"{one.Key}" == $"{notice.Type}/{notice.Key}").ToList();
-        grains.ForEach(static one => one.Value.Deactivate(Reason));
+        var grains = _services.GetRequiredService<LocalActivations>().All
+            .Where(one => one.GrainId.Type == type
+                ? notice.Key is null || $"{one.GrainId.Key}" == notice.Key
+                : mayBeLongerType && $"{one.GrainId}" == $"{notice.Type}/{notice.Key}").ToList();
+        grains.ForEach(static one => one.Deactivate(Reason));
         if (grains.Count > 0)
         {
             LogDeactivated(grains.Count, notice.Type);
         }
 
-        await Task.WhenAll(grains.Select(static one => one.Value.Deactivated)).WaitAsync(Patience, stop)
+        await Task.WhenAll(grains.Select(static one => one.Deactivated)).WaitAsync(Patience, stop)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 

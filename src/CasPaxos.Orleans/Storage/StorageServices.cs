@@ -19,6 +19,7 @@ internal static class StorageServices
     {
         services.TryAddKeyedSingleton(name, (provider, _) => make(provider, name));
         services.TryAddSingleton<SharedStates>();
+        LocalActivations.AddTo(services);
         services.TryAddSingleton<IGrainStateLister>(static provider => new GrainStateLister(
             storage => Find(provider, storage), type => GrainTypeOf(provider, type)));
         services.TryAddSingleton<IGrainStateMover>(static provider => new GrainStateMover(

@@ -42,12 +42,8 @@ internal sealed class ExpirySilo(IServiceProvider services) : IExpirySilo
             .Where(static silo => silo.Status is SiloStatus.Active or SiloStatus.ShuttingDown)
             .Select(static silo => silo.SiloAddress.ToParsableString()).Append(Self).ToHashSet();
 
-    public IReadOnlySet<GrainId> ListActive()
-    {
-        var directory = typeof(Silo).Assembly.GetType(OrleansInternals.ActivationDirectory, throwOnError: true)!;
-        return ((IEnumerable<KeyValuePair<GrainId, IGrainContext>>)services.GetRequiredService(directory))
-            .Select(static one => one.Key).ToHashSet();
-    }
+    public IReadOnlySet<GrainId> ListActive() =>
+        services.GetRequiredService<LocalActivations>().All.Select(static one => one.GrainId).ToHashSet();
 
     public bool HasType(string type) => ListTypes().Contains(type);
 
