@@ -22,7 +22,7 @@ internal sealed class AnnouncedStarts(QueueCache cache)
         }
 
         var starts = page.Starts ?? [.. page.Subscribed.Select(SubscriptionStart.Unknown)];
-        foreach (var start in starts)
+        foreach (var start in starts.OrderBy(static start => start.IsActive))
         {
             _waiting[(start.Stream, start.Subscription)] = start;
             _arrivals.Enqueue((cache.Time.GetTimestamp(), start.Stream, start.Subscription));
@@ -45,7 +45,7 @@ internal sealed class AnnouncedStarts(QueueCache cache)
         if (_waiting.Remove((cursor.Stream.Id, handshake.Subscription), out var start))
         {
             var token = start.Number is { } number ? new EventSequenceTokenV2(number, start.Event) : null;
-            handshake.Expect(cursor, new Answer(null, token, IsAfter: false, start.IsEarliest));
+            handshake.Expect(cursor, new Answer(null, token, IsAfter: false, start.IsEarliest), start.IsActive);
         }
         else if (_waiting.ContainsKey((cursor.Stream.Id, Guid.Empty)))
         {

@@ -13,7 +13,8 @@ internal sealed class AgentCaches : ConcurrentDictionary<GrainId, QueueCache>;
 /// Passes the calls of pulling agents through <see cref="AgentCalls"/>. Orleans tells a provider neither that a
 /// delivery has succeeded, nor why it has failed, nor whose cursor it is asking for.
 /// </summary>
-internal sealed class DeliveryFilter(AgentCaches caches) : IOutgoingGrainCallFilter, IOwnCallFilter
+internal sealed class DeliveryFilter(AgentCaches caches, StartAnnouncement starts)
+    : IOutgoingGrainCallFilter, IOwnCallFilter
 {
     /// <summary>Set for the handshakes that really go to a consumer.</summary>
     private static readonly AsyncLocal<bool> IsAsking = new();
@@ -23,9 +24,8 @@ internal sealed class DeliveryFilter(AgentCaches caches) : IOutgoingGrainCallFil
         if (context.SourceId is not { } source || source.Type != StreamAgent
             || !caches.TryGetValue(source, out var cache))
         {
-            return context.TargetId.Type == StreamCallFilter.Subscriptions
-                ? StartAnnouncement.SendAsync(context)
-                : context.Invoke();
+            var isForSubscriptions = context.TargetId.Type == StreamCallFilter.Subscriptions;
+            return isForSubscriptions ? starts.SendAsync(context) : context.Invoke();
         }
 
         var request = context.Request;
@@ -45,6 +45,9 @@ internal sealed class DeliveryFilter(AgentCaches caches) : IOutgoingGrainCallFil
             _ => context.Invoke(),
         };
     }
+
+    /// <summary>False for clients and grain services, which no call activates.</summary>
+    public static bool IsGrain(GrainId consumer) => !consumer.IsClient() && !consumer.IsSystemTarget();
 
     /// <summary>Makes the handshake with a consumer's extension, or with a reference to it.</summary>
     public static async Task<Answer?> AskAsync(object consumer, MethodInfo handshake, GuidId subscription)
@@ -67,7 +70,7 @@ internal sealed class DeliveryFilter(AgentCaches caches) : IOutgoingGrainCallFil
         var subscription = (GuidId)context.Request.GetArgument(Consumer.SubscriptionArgument)!;
         var isExplicit = !Consumer.IsImplicit(subscription.Guid);
         var token = cache.Greet(subscription.Guid, isExplicit, CallAsync);
-        (token.Handshake!.Consumer, token.Handshake.IsGrain) = (context.TargetId, !context.TargetId.IsClient());
+        (token.Handshake!.Consumer, token.Handshake.IsGrain) = (context.TargetId, IsGrain(context.TargetId));
         context.Result = Wrap(method, token);
         return Task.CompletedTask;
 

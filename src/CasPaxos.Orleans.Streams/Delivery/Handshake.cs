@@ -21,7 +21,10 @@ internal sealed record Answer(object? Original, StreamSequenceToken? Token, bool
 /// Tells a new cursor whose it is, and where it begins. The agent gets only a token that leads here. It would read
 /// nothing from its queue while it waits for a consumer, and would compare tokens of different histories.
 /// </summary>
-/// <remarks>A call activates a grain, so a grain is asked only when its cursor has an event or a gap (S10).</remarks>
+/// <remarks>
+/// A call activates a grain. So a grain is asked only when its cursor has an event, or when it is known to be active
+/// and the queue lacks its token (S10).
+/// </remarks>
 internal sealed class Handshake(Guid subscription)
 {
     /// <summary>For so long, a replay waits for a grain that is still busy after it has subscribed.</summary>
@@ -29,6 +32,8 @@ internal sealed class Handshake(Guid subscription)
 
     /// <summary>The start that the grain had when it subscribed. A later activation may have forgotten it.</summary>
     private Answer? _announced;
+    private bool _isActive;
+    private bool _hasGap;
 
     public Guid Subscription => subscription;
 
@@ -41,6 +46,9 @@ internal sealed class Handshake(Guid subscription)
     public bool IsSearching { get; private set; }
 
     public bool HasAsked { get; private set; }
+
+    /// <summary>False while nobody has said where a grain begins. Its cursor may then have to go back.</summary>
+    public bool KnowsStart => !IsSearching || _announced is not null;
 
     /// <summary>Asks the consumer for its place. Null if it has named that by refusing a batch.</summary>
     public Func<Task<Answer?>>? Ask { get; init; }
@@ -101,17 +109,36 @@ internal sealed class Handshake(Guid subscription)
 
         await ReadMarkAsync(cursor);
         IsSearching = true;
-        cursor.Search(IsNew ? Answer.Earliest : null);
+        cursor.Follow(null);
         cursor.Cache.Starts.Apply(cursor);
     }
 
     /// <summary>Keeps the start that the grain has announced. A searching cursor looks for events from there.</summary>
-    public void Expect(StreamCursor cursor, Answer start)
+    public void Expect(StreamCursor cursor, Answer start, bool isActive)
     {
-        _announced = start;
-        if (IsSearching)
+        if (_announced is null && IsSearching)
         {
-            cursor.Search(start);
+            var place = start.IsEarliest ? new Position(cursor.Cache.Numbering.Earliest, 0)
+                : start.Token is { } token ? cursor.Cache.StartOf(cursor.Stream.Id, token, start.IsAfter)
+                : cursor.Place;
+            _hasGap = place.Index > cursor.Cache.End;
+            cursor.Search(start, place);
+        }
+
+        (_announced, _isActive) = (start, _isActive || isActive);
+        if (_hasGap)
+        {
+            NoteGap(cursor);
+        }
+    }
+
+    /// <summary>The queue lacks the announced token. A grain that is not active hears of it with its event.</summary>
+    public void NoteGap(StreamCursor cursor)
+    {
+        _hasGap = true;
+        if (_isActive)
+        {
+            TryBeginAsking(cursor);
         }
     }
 

@@ -99,17 +99,13 @@ internal sealed class StreamCursor : IQueueCacheCursor
         _unchecked is not null || (_loaded.Count <= 1 && Math.Max(_next.Index, _scanned) < Stream.Floor);
 
     /// <summary>Goes back to an expected start, only to find out whether there is an event or a gap.</summary>
-    public void Search(Answer? expected)
+    public void Search(Answer expected, Position start)
     {
-        EndSearch();
-        var start = expected is { IsEarliest: true } ? new Position(Cache.Numbering.Earliest, 0)
-            : expected?.Token is { } token ? Cache.StartOf(Stream.Id, token, expected.IsAfter)
-            : _next;
         if (start.Index < _next.Index)
         {
             _origin = _next;
             Jump(start);
-            (_searched, _takesOldest) = (expected, expected is { IsEarliest: true });
+            (_searched, _takesOldest) = (expected, true);
         }
 
         Follow(null);
@@ -282,7 +278,7 @@ internal sealed class StreamCursor : IQueueCacheCursor
         }
 
         // The checkpoint now waits for all that this consumer still needs.
-        if (Handshake is { IsNew: true } && !(Pending < Cache.Progress.Passed))
+        if (Handshake is { IsNew: true, KnowsStart: true } && !(Pending < Cache.Progress.Passed))
         {
             Handshake.IsNew = false;
             _ = Detached.Start(() => this.RetryAsync(() => Cache.Host.NewSubscriptions!.RemoveAsync(Subscription)));
@@ -368,10 +364,9 @@ internal sealed class StreamCursor : IQueueCacheCursor
     private void Take(QueuePage page, long from)
     {
         _scanned = Math.Max(page.From, from);
-        if (page.From > from)
+        if (page.From > from && !_takesOldest)
         {
-            _error = _takesOldest ? null : this.NotRetained(from, page.From);
-            _searched = _searched is { IsEarliest: true } ? _searched : null; // The consumer must learn of the gap.
+            _error = this.NotRetained(from, page.From);
         }
 
         var end = _error is null ? page.From + page.Records.Length : 0;
@@ -387,6 +382,11 @@ internal sealed class StreamCursor : IQueueCacheCursor
         }
 
         SkipScanned();
+        if (page.From > from && _searched is { IsEarliest: false })
+        {
+            _searched = null; // The consumer's answer then leads back to the gap.
+            Handshake!.NoteGap(this);
+        }
     }
 
     private void SkipScanned()

@@ -110,6 +110,8 @@ public static class CasPaxosStreamExtensions
         services.AddSingleton<SiloOutages>().AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             static provider => provider.GetRequiredService<SiloOutages>());
         services.AddSingleton<ImplicitSubscribers>();
+        services.AddSingleton<StartAnnouncement>();
+        LocalActivations.AddTo(services);
         GrainPresence.AddTo(services);
         OrleansCheck.AddTo(services);
         FilterBypass.AddTo(services);

@@ -1,72 +1,127 @@
-using System.Globalization;
 using System.Reflection;
+using CasPaxos.Orleans.Direct;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Orleans.Streams;
 using static CasPaxos.Orleans.OrleansInternals;
 
 namespace CasPaxos.Orleans.Streaming;
 
 /// <summary>
-/// Sends the start of a grain's subscription along with the call that registers it. Orleans keeps that start only in
-/// the activation, and a later call to ask for it could activate the grain again.
+/// Tells a queue of each new subscriber, and of its start (rule S10). An agent would learn of it only with the stream's
+/// next event. Orleans keeps the start only in the activation, and a later call to ask for it could activate the grain.
 /// </summary>
-internal static class StartAnnouncement
+internal sealed partial class StartAnnouncement(
+    IServiceProvider services, LocalActivations activations, ILogger<StreamCallFilter> logger)
 {
-    /// <summary>The value is text, which silos of any release can read.</summary>
+    /// <summary>In a call that subscribes, it says that the subscriber's silo announces the start.</summary>
     private const string Key = "caspaxos.start";
 
-    private const string Earliest = "earliest";
-    private const string Latest = "latest";
+    private const int Attempts = 30;
 
     private static readonly MethodInfo Handshake = typeof(IBatchContainer).Assembly
         .GetType(Consumer.Interface)!
         .GetMethod(Consumer.Handshake, [typeof(GuidId), typeof(CancellationToken)])!;
 
+    /// <summary>A grain that is active so long after it has subscribed is not about to close.</summary>
+    public static TimeSpan Stay { get; } = TimeSpan.FromSeconds(1);
+
     /// <summary>Makes a call of the grain that keeps a stream's subscriptions.</summary>
-    public static async Task SendAsync(IOutgoingGrainCallContext call)
+    public async Task SendAsync(IOutgoingGrainCallContext call)
     {
-        if (IsOwnSubscription(call) && call.SourceContext is { } grain
-            && call.Request.GetArgument(Subscriptions.StreamArgument) is QualifiedStreamId stream
-            && grain.ActivationServices.GetKeyedService<StreamHost>(stream.ProviderName) is not null)
+        if (call.SourceContext is not { } grain || FindGrain(call) != grain.GrainId
+            || call.Request.GetArgument(Subscriptions.StreamArgument) is not QualifiedStreamId stream
+            || services.GetKeyedService<StreamHost>(stream.ProviderName) is not { } host)
         {
-            // A grain that subscribes through the subscription manager may have no extension, and so no start.
-            var answer = grain.GetComponent(Handshake.DeclaringType!) is { } consumer
-                ? await DeliveryFilter.AskAsync(consumer, Handshake, (GuidId)call.Request.GetArgument(0)!)
-                : null;
-            RequestContext.Set(Key, answer switch
-            {
-                null => "",
-                { Token: { } token } => FormattableString.Invariant($"{token.SequenceNumber} {token.EventIndex}"),
-                { IsEarliest: true } => Earliest,
-                _ => Latest,
-            });
+            await call.Invoke();
+            return;
         }
 
+        // A grain that subscribes through the subscription manager may have no extension, and so no start.
+        var (subscription, activated) = (SubscriptionOf(call), activations.HasActivatedAsync(grain));
+        var answer = grain.GetComponent(Handshake.DeclaringType!) is { } consumer
+            ? await DeliveryFilter.AskAsync(consumer, Handshake, subscription)
+            : null;
+        RequestContext.Set(Key, true);
         await call.Invoke();
-    }
-
-    /// <summary>Takes the start from a call that subscribes. Null if the grain's silo has announced none.</summary>
-    public static SubscriptionStart? Receive(IIncomingGrainCallContext call, StreamId stream)
-    {
-        var start = new SubscriptionStart(stream, ((GuidId)call.Request.GetArgument(0)!).Guid);
-        var text = IsOwnSubscription(call) ? RequestContext.Get(Key) as string : "";
-        RequestContext.Remove(Key);
-        return text?.Split(' ') switch
+        if (Describe(host, stream.StreamId, subscription, answer) is { IsNamed: true } start)
         {
-            [""] => start,
-            [Earliest or Latest] => start with { IsNamed = true, IsEarliest = text == Earliest },
-            [var number, var place] => start with
-            {
-                IsNamed = true,
-                Number = long.Parse(number, CultureInfo.InvariantCulture),
-                Event = int.Parse(place, CultureInfo.InvariantCulture),
-            },
-            _ => null,
-        };
+            Detached.Run(() => AnnounceAsync(host, start, grain, activated)).Ignore();
+        }
     }
 
-    /// <summary>A subscription that somebody makes for a grain has no start, and a client can be asked.</summary>
-    private static bool IsOwnSubscription(IGrainCallContext call) => call.MethodName == Subscriptions.Subscribe
+    /// <summary>Returns the notice for a call that subscribes; null if a silo before 0.8 has made it.</summary>
+    public static SubscriptionStart? Receive(IIncomingGrainCallContext call, StreamHost host, StreamId stream)
+    {
+        var (isAnnounced, grain) = (RequestContext.Remove(Key), FindGrain(call));
+        return isAnnounced || grain is null ? new(stream, SubscriptionOf(call).Guid)
+            : grain != call.SourceId ? Describe(host, stream, SubscriptionOf(call), answer: null)
+            : null;
+    }
+
+    public async Task NotifyAsync(StreamHost host, StreamId stream, SubscriptionStart? start)
+    {
+        for (var attempt = 1; attempt <= Attempts; attempt++)
+        {
+            try
+            {
+                var queue = host.Limits.FirstQueueOf(stream);
+                await QueueMap.GetQueue(services.GetRequiredService<IGrainFactory>(), host.Provider.Name, queue)
+                    .SubscribedAsync(stream, start);
+                return;
+            }
+            catch (Exception failure) when (attempt == Attempts || failure is ObjectDisposedException)
+            {
+                LogNotNotified(stream, failure.Message);
+                return;
+            }
+            catch (Exception)
+            {
+                await Task.Delay(RetryPause.After(attempt), host.Time);
+            }
+        }
+    }
+
+    private static SubscriptionStart Describe(StreamHost host, StreamId stream, GuidId subscription, Answer? answer) =>
+        new(stream, subscription.Guid)
+        {
+            IsNamed = answer is not null || host.BeginsEarliest,
+            IsEarliest = answer?.IsEarliest ?? host.BeginsEarliest,
+            Number = answer?.Token?.SequenceNumber,
+            Event = answer?.Token?.EventIndex ?? 0,
+        };
+
+    private static GuidId SubscriptionOf(IGrainCallContext call) => (GuidId)call.Request.GetArgument(0)!;
+
+    /// <summary>Returns the grain that a call subscribes. Other consumers are asked at once.</summary>
+    private static GrainId? FindGrain(IGrainCallContext call) => call.MethodName == Subscriptions.Subscribe
         && call.Request.GetArgument(Subscriptions.SubscriberArgument) is GrainId subscriber
-        && subscriber == call.SourceId && !subscriber.IsClient();
+        && DeliveryFilter.IsGrain(subscriber)
+            ? subscriber
+            : null;
+
+    /// <summary>The replay of a failed activation would cause the next one, which would subscribe again.</summary>
+    private async Task AnnounceAsync(
+        StreamHost host, SubscriptionStart start, IGrainContext grain, Task<bool> activated)
+    {
+        if (!await activated)
+        {
+            return;
+        }
+
+        await NotifyAsync(host, start.Stream, start);
+        if (start.Number is not null)
+        {
+            await Task.Delay(Stay, host.Time);
+            if (activations.IsActive(grain))
+            {
+                await NotifyAsync(host, start.Stream, start with { IsActive = true });
+            }
+        }
+    }
+
+    [LoggerMessage(4844, LogLevel.Warning,
+        "The queue of stream {Stream} could not be told of a new subscriber. If that has asked for a replay, it " +
+        "begins with the stream's next event. {Problem}")]
+    private partial void LogNotNotified(StreamId stream, string problem);
 }

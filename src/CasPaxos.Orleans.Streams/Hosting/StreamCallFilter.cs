@@ -3,7 +3,6 @@ using CasPaxos.Logs;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Filters;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 using Orleans.Core;
 using Orleans.Serialization.Invocation;
 using Rendezvous = CasPaxos.Orleans.OrleansInternals.Subscriptions;
@@ -14,11 +13,9 @@ namespace CasPaxos.Orleans.Streaming;
 /// Applies the access rules to clients' calls of queues and of subscriptions. It also tells a queue of each new
 /// subscriber: an agent learns of them only with their stream's next event, so a replay would wait for that.
 /// </summary>
-internal sealed partial class StreamCallFilter(IServiceProvider services, ILogger<StreamCallFilter> logger)
+internal sealed class StreamCallFilter(IServiceProvider services, StartAnnouncement starts)
     : IIncomingGrainCallFilter, IOwnCallFilter
 {
-    private const int NoticeAttempts = 30;
-
     private static readonly AsyncLocal<(Caller Caller, AuditLog Audit)?> Publisher = new();
 
     public static GrainType Subscriptions { get; } = GrainType.Create(Rendezvous.GrainType);
@@ -115,9 +112,9 @@ internal sealed partial class StreamCallFilter(IServiceProvider services, ILogge
         if (host is not null && context.MethodName == Rendezvous.Subscribe
             && context.Request.GetArgument(Rendezvous.StreamArgument) is QualifiedStreamId subscribed)
         {
-            var start = StartAnnouncement.Receive(context, subscribed.StreamId);
+            var start = StartAnnouncement.Receive(context, host, subscribed.StreamId);
             await InvokeWithMarkAsync(context, host.NewSubscriptions);
-            _ = Detached.Run(() => NotifyAsync(host, subscribed.StreamId, start));
+            _ = Detached.Run(() => starts.NotifyAsync(host, subscribed.StreamId, start));
             return;
         }
 
@@ -153,34 +150,6 @@ internal sealed partial class StreamCallFilter(IServiceProvider services, ILogge
             connection?.Remote ?? (object?)context.SourceId ?? "a client without an id");
         return caller.Problem is { } problem ? throw new UnauthorizedAccessException(problem) : caller;
     }
-
-    private async Task NotifyAsync(StreamHost host, StreamId stream, SubscriptionStart? start)
-    {
-        for (var attempt = 1; attempt <= NoticeAttempts; attempt++)
-        {
-            try
-            {
-                var queue = host.Limits.FirstQueueOf(stream);
-                await QueueMap.GetQueue(services.GetRequiredService<IGrainFactory>(), host.Provider.Name, queue)
-                    .SubscribedAsync(stream, start);
-                return;
-            }
-            catch (Exception failure) when (attempt == NoticeAttempts || failure is ObjectDisposedException)
-            {
-                LogNotNotified(stream, failure.Message);
-                return;
-            }
-            catch (Exception)
-            {
-                await Task.Delay(RetryPause.After(attempt), host.Time);
-            }
-        }
-    }
-
-    [LoggerMessage(4844, LogLevel.Warning,
-        "The queue of stream {Stream} could not be told of a new subscriber. If that has asked for a replay, it " +
-        "begins with the stream's next event. {Problem}")]
-    private partial void LogNotNotified(StreamId stream, string problem);
 }
 
 /// <summary>Adds a client's token to its calls of queues and of subscriptions.</summary>

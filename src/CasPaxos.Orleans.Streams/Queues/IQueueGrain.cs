@@ -49,7 +49,7 @@ internal interface IQueueGrain : IGrainWithIntegerCompoundKey
 [GenerateSerializer, Immutable, Alias("caspaxos.SubscriptionStart")]
 internal sealed record SubscriptionStart([property: Id(0)] StreamId Stream, [property: Id(1)] Guid Subscription)
 {
-    /// <summary>False if the subscriber has named neither a token nor a position, or if it is a client.</summary>
+    /// <summary>False if it says only that the stream has a new subscriber.</summary>
     [Id(2)]
     public bool IsNamed { get; init; }
 
@@ -62,6 +62,10 @@ internal sealed record SubscriptionStart([property: Id(0)] StreamId Stream, [pro
 
     [Id(5)]
     public int Event { get; init; }
+
+    /// <summary>True if the grain has stayed active, so that it may be called although it has no event.</summary>
+    [Id(6)]
+    public bool IsActive { get; init; }
 
     public static SubscriptionStart Unknown(StreamId stream) => new(stream, Guid.Empty) { IsNamed = true };
 }

@@ -1,32 +1,17 @@
-using System.Collections.Concurrent;
+using CasPaxos.Orleans.Filters;
 using CasPaxos.Orleans.Streaming;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Providers.Streams.Common;
 using Orleans.Streams;
-using Orleans.Streams.PubSub;
 using static CasPaxos.Orleans.Streams.Tests.StreamCluster;
 
 namespace CasPaxos.Orleans.Streams.Tests;
 
-public enum Start
-{
-    None,
-    Token,
-    Earliest,
-    Latest,
-}
-
-public interface IVisitorGrain : IGrainWithStringKey
-{
-    Task CloseAsync();
-
-    Task StayAsync(TimeSpan busy);
-}
-
 /// <summary>A subscription alone never activates a grain, and a replay needs no new event (S10).</summary>
 public sealed class IdleSubscriberTests
 {
+    private const long BeyondEnd = 1_000_000;
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -44,6 +29,57 @@ public sealed class IdleSubscriberTests
 
         await SettleAsync(silo, [.. visits.Select(static visit => visit.Stream)]);
         Assert.All(visits, static visit => Assert.Equal(1, visit.Activations));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task An_activation_that_fails_gets_no_replay(bool beginsEarliest)
+    {
+        await using var silo = await StartAsync(beginsEarliest);
+        var visits = Enum.GetValues<Start>().Select(static start => new Visit(start) { Throws = true })
+            .Append(new(Start.None) { Throws = true, UsesManager = true }).ToList();
+        await Task.WhenAll(visits.Select(visit => silo.PublishAsync(visit.Stream, 0, 2)));
+        await silo.DrainAsync();
+
+        await Task.WhenAll(
+            visits.Select(visit => Assert.ThrowsAsync<InvalidOperationException>(visit.On(silo).CloseAsync)));
+
+        await SettleAsync(silo, [.. visits.Select(static visit => visit.Stream)]);
+        Assert.All(visits, static visit => Assert.Equal(1, visit.Activations));
+    }
+
+    [Fact]
+    public async Task A_subscription_of_a_failed_activation_gets_the_retained_events_with_the_next_one()
+    {
+        await using var silo = await StartAsync(beginsEarliest: true);
+        var visit = new Visit(Start.None) { Throws = true, Resumes = true };
+        await silo.PublishAsync(visit.Stream, 0, 2);
+        await silo.DrainAsync();
+        await Assert.ThrowsAsync<InvalidOperationException>(visit.On(silo).CloseAsync);
+        await SettleAsync(silo, visit.Stream);
+        await silo.RestartAgentAsync(static () => Task.CompletedTask);
+
+        visit.Throws = false;
+        await silo.PublishAsync(visit.Stream, 2, 1);
+
+        Assert.Equal([0, 1, 2], await visit.Inbox.WaitForAsync(2));
+    }
+
+    [Theory]
+    [InlineData(Start.Token)]
+    [InlineData(Start.Earliest)]
+    [InlineData(Start.None)]
+    public async Task A_grain_that_has_ended_is_activated_for_its_replay(Start start)
+    {
+        await using var silo = await StartAsync(beginsEarliest: start == Start.None);
+        var visit = new Visit(start) { Resumes = true };
+        await silo.PublishAsync(visit.Stream, 0, 2);
+        await silo.DrainAsync();
+
+        await visit.On(silo).CloseAsync();
+
+        Assert.Equal([0, 1], await visit.Inbox.WaitForAsync(1));
     }
 
     [Fact]
@@ -97,21 +133,13 @@ public sealed class IdleSubscriberTests
         }
     }
 
-    [Fact]
-    public async Task A_grain_hears_of_a_trimmed_token_although_its_stream_has_no_event_left()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(BeyondEnd)]
+    public async Task An_active_grain_hears_without_an_event_that_the_queue_lacks_its_token(long token)
     {
-        await using var silo = await new SingleSilo(new TestStore.Memory())
-        {
-            Silo = static builder => builder.Services.PostConfigure<CasPaxosStreamOptions>(
-                SingleSilo.Provider, static streams => streams.RetentionBytes = 4096),
-        }.StartAsync();
-        var (visit, host) =
-            (new Visit(Start.Token), silo.Services.GetRequiredKeyedService<StreamHost>(SingleSilo.Provider));
-        await silo.PublishAsync(visit.Stream, 0, 1);
-        await silo.PublishAsync(NewStream(), 0, 150);
-        await silo.DrainAsync();
-        await Eventually.HoldsAsync(
-            async () => (await host.Logs.ListAsync(ProviderName.AllQueues).SingleAsync()).First > 0);
+        var visit = new Visit(Start.Token) { Token = token };
+        await using var silo = await StartTrimmedAsync(visit);
 
         await visit.On(silo).StayAsync(TimeSpan.Zero);
 
@@ -121,16 +149,32 @@ public sealed class IdleSubscriberTests
         Assert.IsType<QueueCacheMissException>(Assert.Single(visit.Inbox.Errors));
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(BeyondEnd)]
+    public async Task A_grain_that_has_failed_or_ended_hears_of_that_only_with_its_next_event(long token)
+    {
+        var failed = new Visit(Start.Token) { Token = token, Throws = true };
+        var ended = new Visit(Start.Token) { Token = token, Resumes = true, SubscribesAtClose = true };
+        await using var silo = await StartTrimmedAsync(failed, ended);
+
+        await Assert.ThrowsAsync<InvalidOperationException>(failed.On(silo).CloseAsync);
+        await ended.On(silo).CloseAsync();
+
+        await Task.Delay(StartAnnouncement.Stay);
+        await SettleAsync(silo, failed.Stream, ended.Stream);
+        Assert.Equal((1, 1), (failed.Activations, ended.Activations));
+        await silo.PublishAsync(ended.Stream, 1, 1);
+        Assert.Equal([1], await ended.Inbox.WaitForAsync(1));
+        Assert.IsType<QueueCacheMissException>(Assert.Single(ended.Inbox.Errors));
+    }
+
     [Fact]
     public async Task A_replay_begins_if_an_older_silo_reports_the_subscription_without_its_start()
     {
         await using var silo = await new SingleSilo(new TestStore.Memory())
         {
-            Silo = static builder => builder.AddOutgoingGrainCallFilter(static call =>
-            {
-                RequestContext.Remove("caspaxos.start");
-                return call.Invoke();
-            }),
+            Silo = static builder => builder.AddOutgoingGrainCallFilter<OlderSilo>(),
         }.StartAsync();
         var visit = new Visit(Start.Token);
         await silo.PublishAsync(visit.Stream, 0, 2);
@@ -165,6 +209,23 @@ public sealed class IdleSubscriberTests
             : StreamSubscriptionStartPosition.Latest,
     }.StartAsync();
 
+    /// <summary>The stream of each visit has had one event, which the queue no longer has.</summary>
+    private static async Task<SingleSilo> StartTrimmedAsync(params Visit[] visits)
+    {
+        var silo = await new SingleSilo(new TestStore.Memory())
+        {
+            Silo = static builder => builder.Services.PostConfigure<CasPaxosStreamOptions>(
+                SingleSilo.Provider, static streams => streams.RetentionBytes = 4096),
+        }.StartAsync();
+        var logs = silo.Services.GetRequiredKeyedService<StreamHost>(SingleSilo.Provider).Logs;
+        await Task.WhenAll(visits.Select(visit => silo.PublishAsync(visit.Stream, 0, 1)));
+        await silo.PublishAsync(NewStream(), 0, 150);
+        await silo.DrainAsync();
+        await Eventually.HoldsAsync(
+            async () => (await logs.ListAsync(ProviderName.AllQueues).SingleAsync()).First >= visits.Length);
+        return silo;
+    }
+
     /// <summary>Returns when the agent has had the subscribers of these streams for a while.</summary>
     private static async Task SettleAsync(SingleSilo silo, params StreamId[] streams)
     {
@@ -173,65 +234,19 @@ public sealed class IdleSubscriberTests
             () => Task.FromResult(Array.TrueForAll(streams, stream => cache.Peek(stream)?.Cursors.Count > 0)));
         await Task.Delay(1000);
     }
-}
 
-/// <summary>What a <see cref="VisitorGrain"/> does, and what it has seen.</summary>
-internal sealed class Visit(Start start)
-{
-    private int _activations;
-
-    public static ConcurrentDictionary<string, Visit> All { get; } = [];
-
-    public StreamId Stream { get; } = NewStream();
-
-    public Inbox<int> Inbox { get; } = new();
-
-    public bool Throws { get; init; }
-
-    public bool UsesManager { get; init; }
-
-    public int Activations => Volatile.Read(ref _activations);
-
-    public IVisitorGrain On(SingleSilo silo)
+    /// <summary>Such a silo neither announces a start, nor says that it will.</summary>
+    private sealed class OlderSilo : IOutgoingGrainCallFilter, IOwnCallFilter
     {
-        All[Stream.GetKeyAsString()] = this;
-        return silo.Client.GetGrain<IVisitorGrain>(Stream.GetKeyAsString());
-    }
+        public Task Invoke(IOutgoingGrainCallContext context)
+        {
+            RequestContext.Remove("caspaxos.start");
+            if (context.MethodName == nameof(IQueueGrain.SubscribedAsync))
+            {
+                context.Request.SetArgument(1, null!);
+            }
 
-    public async Task ActivateAsync(IStreamProvider provider, GrainReference grain)
-    {
-        var stream = provider.GetStream<int>(Stream);
-        Interlocked.Increment(ref _activations);
-        await (start switch
-        {
-            _ when UsesManager && provider.TryGetStreamSubscriptionManager(out var manager) =>
-                (Task)manager.AddSubscription(SingleSilo.Provider, Stream, grain),
-            Start.Token => stream.SubscribeAsync(Inbox, new EventSequenceTokenV2(0)),
-            Start.Earliest => stream.SubscribeAsync(Inbox, StreamSubscriptionStartPosition.EarliestAvailable),
-            Start.Latest => stream.SubscribeAsync(Inbox, StreamSubscriptionStartPosition.Latest),
-            _ => stream.SubscribeAsync(Inbox),
-        });
-        if (Throws)
-        {
-            throw new InvalidOperationException("A service is down.");
+            return context.Invoke();
         }
     }
-}
-
-/// <summary>Subscribes at each activation.</summary>
-public sealed class VisitorGrain : Grain, IVisitorGrain
-{
-    public override Task OnActivateAsync(CancellationToken cancellationToken)
-    {
-        var visit = Visit.All[this.GetPrimaryKeyString()];
-        return visit.ActivateAsync(this.GetStreamProvider(SingleSilo.Provider), GrainReference);
-    }
-
-    public Task CloseAsync()
-    {
-        DeactivateOnIdle();
-        return Task.CompletedTask;
-    }
-
-    public Task StayAsync(TimeSpan busy) => Task.Delay(busy);
 }

@@ -151,12 +151,19 @@ internal static class QueueMutants
             "A grain's replay waits for the next event of its stream.",
             new Patch("streams/AnnouncedStarts.cs", "handshake.Expect(cursor,", "_ = (cursor,"))
         {
-            From = QueueRun.FirstGrainSeed + 716,
+            From = QueueRun.FirstGrainSeed + 1270,
         },
         OfGrains(
             "stream-search-ends-at-origin",
             "A replay begins where its cursor stood before it looked for an event.",
             new Patch(Cursor, "_takesOldest = answer.IsEarliest;", "EndSearch();")),
+        new(
+            "stream-unannounced-subscriber-is-old",
+            "A subscription of a failed activation loses the retained events that its provider promises.",
+            new Patch(Cursor, "IsNew: true, KnowsStart: true", "IsNew: true"))
+        {
+            From = QueueRun.FirstGrainSeed + 130,
+        },
         .. SplitMutants.All,
     ];
 

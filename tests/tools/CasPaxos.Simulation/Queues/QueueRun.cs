@@ -298,7 +298,9 @@ internal sealed class QueueRun
 
     private async Task SubscribeAsync(Silo silo)
     {
-        var replays = _hasGrains && _world.Options.RetentionBytes > 1000 && Random.Chance(0.7);
+        // The start of an activation that has failed is not announced.
+        var isAnnounced = _hasGrains && Random.Chance(0.8);
+        var replays = isAnnounced && _world.Options.RetentionBytes > 1000 && Random.Chance(0.7);
         var stream = _hasGrains ? Random.Between(Streams - 2, EmptyStream) : Random.Next(Streams);
         var consumer = AddConsumer(stream, savesToken: replays);
         consumer.Start = replays ? Answer.Earliest with { Original = new EventSequenceTokenV2(-1, 0) } : null;
@@ -312,7 +314,8 @@ internal sealed class QueueRun
             _judge.Replaying.Add(consumer);
             _replays.AddRange(replays ? [(consumer, silo)] : []);
             var start = new SubscriptionStart(consumer.Stream, consumer.Subscription);
-            await silo.Queue.SubscribedAsync(consumer.Stream, start with { IsNamed = replays, IsEarliest = replays });
+            var isNamed = replays || (isAnnounced && _world.BeginsEarliest);
+            await silo.Queue.SubscribedAsync(consumer.Stream, start with { IsNamed = isNamed, IsEarliest = isNamed });
             _judge.OwedFrom[consumer] = _world.BeginsEarliest || replays ? -1 : _events.Now;
             await silo.Agent.AddAsync(consumer);
         }
