@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using CasPaxos.Registers;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace CasPaxos.Orleans.Filters;
@@ -11,8 +12,13 @@ namespace CasPaxos.Orleans.Filters;
 /// </summary>
 internal static class CallTraces
 {
-    public static bool IsOrleansFilter(object filter) => filter.GetType().Assembly == typeof(IClusterClient).Assembly
-        && filter.GetType().Name.StartsWith("ActivityPropagation", StringComparison.Ordinal);
+    private const string SpanName = "caspaxos.call";
+
+    /// <summary>The classes that Orleans' public method registers. They are not public themselves.</summary>
+    private static readonly HashSet<Type?> OrleansFilters =
+        [.. new Recorder().AddActivityPropagation().Services.Select(static service => service.ImplementationType)];
+
+    public static bool IsOrleansFilter(object filter) => OrleansFilters.Contains(filter.GetType());
 
     private static DistributedContextPropagator PropagatorOf(IServiceProvider services) =>
         services.GetService<DistributedContextPropagator>() ?? DistributedContextPropagator.Current;
@@ -33,8 +39,8 @@ internal static class CallTraces
         /// <summary>The method is asynchronous, so that the trace does not stay in the caller's context.</summary>
         private async Task SendAsync(IOutgoingGrainCallContext context)
         {
-            // A batch has the requests of many callers, and the baggage of one must not go with the others.
-            var isBatch = context.MethodName
+            // Requests that are not sampled share a batch, and the baggage of one must not go with the others.
+            var isBatch = !Activity.Current!.Recorded && context.MethodName
                 is nameof(IRegisterServiceGrain.ExecuteAsync) or nameof(IRegisterServiceGrain.CollectAsync);
             _propagator.Inject(Activity.Current, null, (_, key, value) =>
             {
@@ -55,7 +61,7 @@ internal static class CallTraces
         public Task Invoke(IIncomingGrainCallContext context)
         {
             var called = context.Request.GetInterfaceType();
-            return called == typeof(IRegisterServiceGrain) && Telemetry.Source.HasListeners() ? ServeAsync(context)
+            return called == typeof(IRegisterServiceGrain) ? ServeAsync(context)
                 : OwnCalls.IsOurs(called) || OwnCalls.IsTick(context) ? context.Invoke()
                 : inner.Invoke(context);
         }
@@ -63,11 +69,16 @@ internal static class CallTraces
         private static void Read(object? carrier, string key, out string? value, out IEnumerable<string>? values) =>
             (value, values) = (RequestContext.Get(key) as string, null);
 
+        /// <summary>Without a span, filters and logs still get the caller's trace and baggage.</summary>
+        private static Activity Carry(ActivityContext caller) =>
+            new Activity(SpanName) { TraceStateString = caller.TraceState }.SetParentId(
+                caller.TraceId, caller.SpanId, Telemetry.Source.HasListeners() ? default : caller.TraceFlags).Start();
+
         private async Task ServeAsync(IIncomingGrainCallContext context)
         {
             _propagator.ExtractTraceIdAndState(null, Read, out var parent, out var state);
             using var span = ActivityContext.TryParse(parent, state, isRemote: true, out var caller)
-                ? Telemetry.Source.StartActivity("caspaxos.call", ActivityKind.Server, caller)
+                ? Telemetry.Source.StartActivity(SpanName, ActivityKind.Server, caller) ?? Carry(caller)
                 : null;
             span?.SetTag("method", context.MethodName);
             foreach (var (key, value) in _propagator.ExtractBaggage(null, Read) ?? [])
@@ -77,5 +88,12 @@ internal static class CallTraces
 
             await context.Invoke();
         }
+    }
+
+    private sealed class Recorder : IClientBuilder
+    {
+        public IServiceCollection Services { get; } = new ServiceCollection();
+
+        public IConfiguration Configuration { get; } = new ConfigurationBuilder().Build();
     }
 }

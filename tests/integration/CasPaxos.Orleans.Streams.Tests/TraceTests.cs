@@ -90,20 +90,33 @@ public sealed class TraceTests : IClassFixture<TraceTests.Traced>, IDisposable
         Assert.Equal(count, _spans.Count(span => span.TraceId == sampled));
     }
 
-    [Fact]
-    public async Task Baggage_goes_with_a_call_of_one_caller_and_not_with_a_batch()
+    [Theory]
+    [InlineData(ActivityTraceFlags.Recorded, true, "ada")]
+    [InlineData(ActivityTraceFlags.Recorded, false, "ada")]
+    [InlineData(ActivityTraceFlags.None, true, null)]
+    public async Task Baggage_reaches_the_filters_of_a_silo_unless_its_request_is_in_a_batch(
+        ActivityTraceFlags flags, bool listensToUs, string? ofWrite)
     {
-        var trace = await RequestAsync(ActivityTraceFlags.Recorded, async () =>
+        using var application = new ActivityListener
+        {
+            ShouldListenTo = static source => source.Name == Application,
+            Sample = _listener.Sample,
+        };
+        ActivitySource.AddActivityListener(application);
+        if (!listensToUs)
+        {
+            _listener.Dispose();
+        }
+
+        var trace = await RequestAsync(flags, async () =>
         {
             Activity.Current!.AddBaggage("tenant", "ada");
             await Client.PutAsync(NewKey(), "1"u8.ToArray());
             await Client.ListAsync($"streams/{Plain}/{Open}/");
         });
 
-        var tenants = _spans.Where(span => span.TraceId == trace && span.OperationName == "caspaxos.call")
-            .ToLookup(static span => $"{span.GetTagItem("method")}", static span => span.GetBaggageItem("tenant"));
-        Assert.Null(Assert.Single(tenants["ExecuteAsync"].Distinct()));
-        Assert.Equal("ada", Assert.Single(tenants["ListAsync"].Distinct()));
+        Assert.Equal(ofWrite, _cluster.Tenants[(trace, "ExecuteAsync")]);
+        Assert.Equal("ada", _cluster.Tenants[(trace, "ListAsync")]);
     }
 
     public void Dispose() => _listener.Dispose();
@@ -121,7 +134,19 @@ public sealed class TraceTests : IClassFixture<TraceTests.Traced>, IDisposable
 
     public sealed class Traced : StreamCluster
     {
-        protected override void Configure(ISiloBuilder silo) => base.Configure(silo.AddActivityPropagation());
+        /// <summary>The baggage that a filter of the application has found, by trace and method.</summary>
+        public ConcurrentDictionary<(ActivityTraceId, string), string?> Tenants { get; } = [];
+
+        protected override void Configure(ISiloBuilder silo) =>
+            base.Configure(silo.AddActivityPropagation().AddIncomingGrainCallFilter(call =>
+            {
+                if (Activity.Current is { } span)
+                {
+                    Tenants[(span.TraceId, call.MethodName)] = span.GetBaggageItem("tenant");
+                }
+
+                return call.Invoke();
+            }));
 
         protected override void Configure(IClientBuilder client) => client.AddActivityPropagation();
     }
