@@ -21,13 +21,16 @@ internal sealed partial class MissedTicks(
 
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>The class of a silo that has crashed counts as present until that silo is evicted.</summary>
-    private static readonly TimeSpan EvictionTime = TimeSpan.FromMinutes(2);
-
     private readonly ConcurrentDictionary<(GrainId Grain, string Name), Tick> _missed = [];
 
     /// <summary>Needs no disposal, because it has no timer.</summary>
     private readonly CancellationTokenSource _stop = new();
+
+    /// <summary>The class of a silo that has crashed counts as present until that silo is evicted.</summary>
+    public TimeSpan EvictionTime { get; set; } = TimeSpan.FromMinutes(2);
+
+    /// <summary>True if no tick is kept.</summary>
+    public bool IsEmpty => _missed.IsEmpty;
 
     /// <summary>Begins before the silo's first tick.</summary>
     public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
@@ -70,13 +73,36 @@ internal sealed partial class MissedTicks(
         var options = new ParallelOptions { MaxDegreeOfParallelism = ParallelMax, CancellationToken = _stop.Token };
         while (await timer.WaitForNextTickAsync(_stop.Token))
         {
-            await (_missed.IsEmpty ? Task.CompletedTask : Parallel.ForEachAsync(_missed, options, RepeatAsync));
+            if (!_missed.IsEmpty)
+            {
+                await Parallel.ForEachAsync(_missed, options, RepeatAsync);
+                var slow = _missed.Where(static one => one.Value is { HasTimedOut: true, WasAbsent: false });
+                foreach (var ticks in slow.ToLookup(static one => one.Key.Grain.Type))
+                {
+                    ForgetIfDeliveredAsync(ticks).Ignore();
+                }
+            }
         }
     }
 
     /// <summary>
-    /// True if a tick may not have reached a living grain. A call to a silo that has died times out too, and a
-    /// repeat is better than a loss. Orleans throws its plain exception if it finds no silo for a grain.
+    /// A call times out if its grain is slow, and also if its silo has died. If all silos with the class answer
+    /// afterwards, it was the grain. The tick may then have completed, and must not be repeated.
+    /// </summary>
+    private async Task ForgetIfDeliveredAsync(IGrouping<GrainType, KeyValuePair<(GrainId, string), Tick>> ticks)
+    {
+        ticks.ToList().ForEach(static one => one.Value.HasTimedOut = false);
+        if (presence.FindSilos(ticks.Key) is [_, ..] silos)
+        {
+            await services.GetRequiredService<IGrainFactory>().GetGrain<IManagementGrain>(0)
+                .GetRuntimeStatistics(silos, _stop.Token);
+            ticks.ToList().ForEach(one => _missed.TryRemove(one));
+        }
+    }
+
+    /// <summary>
+    /// True if a tick may not have reached a living grain. A call to a silo that has died times out too. Orleans
+    /// throws its plain exception if it finds no silo for a grain.
     /// </summary>
     private static bool IsUndelivered(Exception failure) => IsUnreachable(failure)
         || failure is TimeoutException || failure.GetType() == typeof(OrleansException);
@@ -95,7 +121,7 @@ internal sealed partial class MissedTicks(
         if (isAbsent || IsUndelivered(failure))
         {
             var wasAbsent = isAbsent || _missed.GetValueOrDefault((grain, name)) is { WasAbsent: true };
-            _missed[(grain, name)] = new(status) { WasAbsent = wasAbsent };
+            _missed[(grain, name)] = new(status) { WasAbsent = wasAbsent, HasTimedOut = failure is TimeoutException };
         }
     }
 
@@ -144,8 +170,8 @@ internal sealed partial class MissedTicks(
             LogFailed(failure, name, grain);
             if (failure is TimeoutException)
             {
-                // It is repeated only if its class goes away again.
-                _missed.TryUpdate(missed.Key, new(tick.Status), tick);
+                // It is repeated only if its silo has died, and its class goes away again.
+                _missed.TryUpdate(missed.Key, new(tick.Status) { HasTimedOut = true }, tick);
                 return;
             }
         }
@@ -162,6 +188,9 @@ internal sealed partial class MissedTicks(
 
         /// <summary>Only then is it repeated. Orleans does not repeat other ticks that have failed either.</summary>
         public bool WasAbsent { get; set; }
+
+        /// <summary>True from a timeout until the silos with its class are asked whether they live.</summary>
+        public bool HasTimedOut { get; set; }
     }
 
     [LoggerMessage(3024, LogLevel.Warning,

@@ -36,8 +36,7 @@ internal sealed class GrainPresence(IClusterManifestProvider manifests, TimeProv
             return null;
         }
 
-        var named = GenericGrainType.TryParse(type, out var generic) ? generic.GetUnconstructedGrainType().GrainType
-            : type;
+        var named = NameOf(type);
         if (present.Contains(named))
         {
             return null;
@@ -51,6 +50,13 @@ internal sealed class GrainPresence(IClusterManifestProvider manifests, TimeProv
         _absent[named] = (since, now, cluster);
         return time.GetElapsedTime(since, now);
     }
+
+    /// <summary>Returns the active silos that have a class.</summary>
+    public SiloAddress[] FindSilos(GrainType type) =>
+        [.. from silo in manifests.Current.Silos where silo.Value.Grains.ContainsKey(NameOf(type)) select silo.Key];
+
+    private static GrainType NameOf(GrainType type) =>
+        GenericGrainType.TryParse(type, out var generic) ? generic.GetUnconstructedGrainType().GrainType : type;
 
     private Classes ListPresent()
     {

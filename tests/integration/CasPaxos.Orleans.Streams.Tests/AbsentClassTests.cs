@@ -234,30 +234,37 @@ public sealed class AbsentClassTests
         await Eventually.ReachedAsync(() => Task.FromResult(ChoreGrain.CallsOf(_chore)), static calls => calls > 0);
     }
 
-    [Fact]
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
     [Trait("Category", "Slow")]
-    public async Task A_tick_that_has_timed_out_before_its_silo_left_is_repeated()
+    public async Task A_tick_that_has_timed_out_is_repeated_only_if_its_silo_has_not_answered_since(bool answers)
     {
         // Of so many reminders, some belong to the silo that stays.
         List<GrainId> slow = [.. Enumerable.Range(0, 20).Select(one => GrainId.Create("chore", $"{_chore.Key}{one}"))];
         _add = silo => silo.UseCasPaxosReminders().AddOutgoingGrainCallFilter(async call =>
         {
             await call.Invoke();
-            _ = slow.Contains(call.TargetId) ? throw new TimeoutException() : 0;
+            var isProbe = call.MethodName == nameof(IManagementGrain.GetRuntimeStatistics);
+            _ = slow.Contains(call.TargetId) || (isProbe && !answers) ? throw new TimeoutException() : 0;
         });
         await using var node = await StartNodeAsync();
+        var missed = node.Services.GetRequiredService<MissedTicks>();
+        missed.EvictionTime = TimeSpan.MaxValue;
         await using (await StartWorkerAsync(node))
         {
             await Task.WhenAll(slow.Select(node.Client.GetGrain<IPlannerGrain>(0).RemindAsync));
             await Eventually.HoldsAsync(() => Task.FromResult(slow.TrueForAll(one => ChoreGrain.CallsOf(one) > 0)));
+            await Task.Delay(TimeSpan.FromSeconds(2)); // The failures return, and the silo asks.
+            await Eventually.HoldsAsync(() => Task.FromResult(missed.IsEmpty == answers));
         }
 
         await Task.Delay(TimeSpan.FromSeconds(3)); // The silo notices the absence.
         await using var worker = await StartWorkerAsync(node);
 
-        await Eventually.HoldsAsync(() => Task.FromResult(slow.Exists(static one => ChoreGrain.CallsOf(one) > 1)));
-        await Task.Delay(TimeSpan.FromSeconds(2)); // The repeat has timed out too, but its class stays.
-        Assert.All(slow, static one => Assert.InRange(ChoreGrain.CallsOf(one), 1, 2));
+        await Eventually.HoldsAsync(() => Task.FromResult(answers || slow.Exists(one => ChoreGrain.CallsOf(one) > 1)));
+        await Task.Delay(TimeSpan.FromSeconds(2)); // A repeat has timed out too, but its class stays.
+        Assert.All(slow, one => Assert.InRange(ChoreGrain.CallsOf(one), 1, answers ? 1 : 2));
     }
 
     private static KnownSubscribers KnownOn(SingleSilo silo) =>
