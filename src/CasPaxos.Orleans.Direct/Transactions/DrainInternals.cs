@@ -5,7 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace CasPaxos.Orleans.Direct.Transactions;
 
-/// <summary>The private names of Orleans that the drain needs. A guarded silo does not start without them.</summary>
+/// <summary>The private names of Orleans that the drain needs. The guard also works without the drain.</summary>
 internal static class DrainInternals
 {
     public const string Activation = "Orleans.Runtime.ActivationData, Orleans.Runtime";
@@ -48,7 +48,7 @@ internal static class DrainInternals
         ["DeactivationReason"] = static type => type == typeof(DeactivationReason),
     };
 
-    /// <summary>See <see cref="FindMissing"/>. A silo runs with some only if its guard is turned off.</summary>
+    /// <summary>Those of the loaded Orleans. If there is one, nothing here is used.</summary>
     public static IReadOnlyList<string> Missing { get; } = FindMissing(new());
 
     /// <summary>Returns the names that an Orleans lacks, or has with another type.</summary>

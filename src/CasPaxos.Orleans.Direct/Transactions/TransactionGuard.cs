@@ -36,18 +36,10 @@ internal sealed class TransactionGuard(IServiceCollection services)
     public bool HasTransactions => services.Any(static service => service.ServiceType.FullName == StateFactory);
 
     /// <summary>Says why the guard cannot work on an Orleans; null if it can.</summary>
-    public static string? FindProblem(LoadedOrleans orleans)
-    {
-        if (Mismatch is not null)
-        {
-            return Mismatch;
-        }
-
-        var missing = DrainInternals.FindMissing(orleans) is [_, ..] hidden
-            ? string.Join("; ", hidden)
-            : OrleansMembers.FindMissing(orleans, static name => name == Library);
-        return missing is null ? null : $"These members are missing or have changed: {missing}.";
-    }
+    public static string? FindProblem(LoadedOrleans orleans) => Mismatch
+        ?? (OrleansMembers.FindMissing(orleans, static name => name == Library) is { } missing
+            ? $"These members are missing or have changed: {missing}."
+            : null);
 
     /// <param name="services">The services of a silo.</param>
     /// <param name="expectsStorage">True if the application may make storages without registering them.</param>

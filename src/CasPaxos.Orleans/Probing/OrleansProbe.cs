@@ -91,7 +91,8 @@ internal sealed partial class OrleansProbe(IServiceProvider services, ILogger<Or
 
     private async Task<string?> TryDrainAsync(CancellationToken cancellationToken)
     {
-        if (services.GetService<TransactionGuard>() is not { HasTransactions: true } guard || !guard.IsWanted(services))
+        if (services.GetService<TransactionGuard>() is not { HasTransactions: true } guard || !guard.IsWanted(services)
+            || DrainInternals.Missing is not [])
         {
             return null;
         }

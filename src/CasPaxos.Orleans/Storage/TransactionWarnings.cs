@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Direct.Transactions;
+using CasPaxos.Orleans.Overviews;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
@@ -12,6 +13,7 @@ internal sealed partial class TransactionWarnings(IServiceProvider services, str
 {
     private readonly ILogger _logger = services.GetRequiredService<ILogger<TransactionWarnings>>();
     private bool _participates;
+    private bool _isUndrained;
 
     /// <summary>Adds the guard and its warnings. A storage can be added twice.</summary>
     public static void AddTo(IServiceCollection services, string name)
@@ -21,6 +23,7 @@ internal sealed partial class TransactionWarnings(IServiceProvider services, str
         Probing.OrleansProbe.AddTo(services, new());
         services.TryAddKeyedSingleton(name, (provider, _) => new TransactionWarnings(provider, name));
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(Find);
+        services.AddSingleton<SetupPart>(provider => Find(provider).Report);
 
         TransactionWarnings Find(IServiceProvider provider) =>
             provider.GetRequiredKeyedService<TransactionWarnings>(name);
@@ -52,14 +55,31 @@ internal sealed partial class TransactionWarnings(IServiceProvider services, str
                 "Orleans can then apply a transaction to only some of its grains.");
         }
 
+        if (options.GuardTransactions && DrainInternals.FindMissing(orleans) is [_, ..] missing)
+        {
+            _isUndrained = true;
+            LogUndrained(name, string.Join(", ", missing), OrleansCheck.Tested);
+        }
+
         if (!options.SealedReads)
         {
             LogUnsealed(name);
         }
     }
 
+    /// <summary>Shows the warning to <c>caspaxos check production</c>.</summary>
+    private SiloSetup Report(SiloSetup setup) => !_isUndrained ? setup : setup with
+    {
+        Warnings = [.. setup.Warnings.Union(["Transactions are not drained. Log event 4050 has the remedy."])],
+    };
+
     [LoggerMessage(4041, LogLevel.Warning,
         "Storage {Name} has SealedReads = false, and this silo uses transactions. If the storage has transactional " +
         "states, a transaction can be applied to only some of its grains. Remove the setting.")]
     private partial void LogUnsealed(string name);
+
+    [LoggerMessage(4050, LogLevel.Warning,
+        "Storage {Name}: its transactions stay atomic, but a deactivation aborts them and can take minutes, because " +
+        "Orleans lacks {Missing}. Use version {Tested} of all packages of Orleans, or a newer CasPaxos.Orleans.")]
+    private partial void LogUndrained(string name, string missing, string tested);
 }

@@ -1,6 +1,8 @@
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Orleans.Runtime.Hosting;
 using Orleans.Storage;
 
@@ -10,22 +12,31 @@ namespace CasPaxos.Orleans.GrainStorage.Tests.Transactions;
 public sealed class GuardStartTests
 {
     private const string Activation = "Orleans.Runtime.ActivationData";
+    private const string Counter = "Orleans.Transactions.Abstractions.AccessCounter";
 
-    [Theory]
-    [InlineData(Activation, "ActivationData._runningRequests")]
-    [InlineData("Orleans.Transactions.Abstractions.AccessCounter", "AccessCounter.Reads: Int32")]
-    public async Task A_private_or_public_member_that_is_gone_stops_the_start(string type, string member)
+    [Fact]
+    public async Task A_member_that_the_guard_needs_stops_the_start_if_it_is_gone()
     {
-        var failure = await Assert.ThrowsAsync<OrleansConfigurationException>(() => StartAsync(type, Bank.AddUsual));
+        var failure = await Assert.ThrowsAsync<OrleansConfigurationException>(() => StartAsync(Counter, Bank.AddUsual));
 
         Assert.Contains("The storage 'Default' cannot guard transactions", failure.Message, StringComparison.Ordinal);
-        Assert.Contains(member, failure.Message, StringComparison.Ordinal);
+        Assert.Contains("AccessCounter.Reads: Int32", failure.Message, StringComparison.Ordinal);
         Assert.Contains("set GuardTransactions to false", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]
+    public async Task A_member_that_only_the_drain_needs_causes_a_warning()
+    {
+        using var logged = new RecordingLogger();
+
+        await StartAsync(Activation, silo => Bank.AddUsual(silo.ConfigureLogging(log => log.AddProvider(logged))));
+
+        Assert.Contains(4050, logged.Ids);
+    }
+
+    [Fact]
     public Task A_storage_that_the_application_creates_stops_it_too() =>
-        Assert.ThrowsAsync<OrleansConfigurationException>(() => StartAsync(Activation, static silo =>
+        Assert.ThrowsAsync<OrleansConfigurationException>(() => StartAsync(Counter, static silo =>
         {
             ProviderHosts.AddTo(silo.Services, static services => services.GetKeyedService<IGrainStorage>("Default"));
             silo.UseTransactions().Services.AddGrainStorage(
@@ -34,7 +45,7 @@ public sealed class GuardStartTests
 
     [Theory]
     [InlineData(Activation)]
-    [InlineData("Orleans.Transactions.Abstractions.AccessCounter")]
+    [InlineData(Counter)]
     public async Task It_starts_with_the_guard_turned_off_or_without_transactions(string type)
     {
         Assert.Null(await Record.ExceptionAsync(() => StartAsync(type, static silo =>
