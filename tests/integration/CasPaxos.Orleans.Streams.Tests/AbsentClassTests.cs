@@ -234,6 +234,23 @@ public sealed class AbsentClassTests
         await Eventually.ReachedAsync(() => Task.FromResult(ChoreGrain.CallsOf(_chore)), static calls => calls > 0);
     }
 
+    [Fact]
+    public async Task A_late_tick_activates_a_grain_that_fails_only_once()
+    {
+        _add = static silo => silo.UseCasPaxosReminders();
+        var broken = GrainId.Create("chore", $"broken{_chore.Key}");
+        await using var node = await StartNodeAsync();
+        var missed = node.Services.GetRequiredService<MissedTicks>();
+        await node.Client.GetGrain<IPlannerGrain>(0).RemindAsync(broken);
+        await node.WaitForLogAsync(3024);
+
+        await using var worker = await StartWorkerAsync(node);
+
+        await node.WaitForLogAsync(3025);
+        await Eventually.HoldsAsync(() => Task.FromResult(missed.IsEmpty));
+        Assert.Equal(1, ChoreGrain.CallsOf(broken));
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -296,11 +313,16 @@ public sealed class AbsentClassTests
     }
 }
 
-/// <summary>Counts its jobs and ticks. Its first job fails.</summary>
+/// <summary>Counts its jobs and ticks. Its first job fails. A broken one counts its failed activations.</summary>
 [GrainType("chore")]
 public sealed class ChoreGrain : Grain, IChoreGrain, IDurableJobHandler, IRemindable
 {
     private static readonly ConcurrentDictionary<GrainId, int> Calls = [];
+
+    public override Task OnActivateAsync(CancellationToken cancellationToken) =>
+        this.GetPrimaryKeyString().StartsWith("broken", StringComparison.Ordinal)
+            ? throw new InvalidOperationException($"Activation {Count()} has failed.")
+            : Task.CompletedTask;
 
     public Task ExecuteJobAsync(IJobRunContext context, CancellationToken attemptCancellationToken) =>
         Count() > 1 ? Task.CompletedTask : throw new InvalidOperationException("Not yet.");

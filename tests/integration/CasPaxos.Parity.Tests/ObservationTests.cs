@@ -68,7 +68,12 @@ public sealed partial class ObservationTests(ITestOutputHelper output)
     private static async Task UseAsync(IClusterClient client, Observations seen)
     {
         await Grain("closed subscriber").CloseAsync();
-        await Assert.ThrowsAsync<InvalidOperationException>(Grain("failing subscriber").WriteAsync);
+        await Grain("closed rewinding subscriber").CloseAsync();
+        foreach (var key in (string[])["subscriber", "rewinding subscriber", "resuming subscriber"])
+        {
+            await Assert.ThrowsAsync<InvalidOperationException>(Grain($"failing {key}").WriteAsync);
+        }
+
         await Grain("subscriber").WriteAsync();
         await client.GetStreamProvider(seen.Streams).GetStream<string>(ObservedGrain.Namespace, "subscriber")
             .OnNextAsync("news");
@@ -80,7 +85,7 @@ public sealed partial class ObservationTests(ITestOutputHelper output)
 
         // Orleans stores this choice in a grain of its own.
         await client.GetGrain<IManagementGrain>(0).SetCompatibilityStrategy(BackwardCompatible.Singleton);
-        string[] awaited = ["event subscriber", "tick planner", "job planner"];
+        string[] awaited = ["event subscriber", "tick planner", "job planner", "activation failing sleeper"];
         await Eventually.HoldsAsync(() => Task.FromResult(Array.TrueForAll(awaited, seen.Counts.ContainsKey)));
 
         IObservedGrain Grain(string key) => client.GetGrain<IObservedGrain>(key);

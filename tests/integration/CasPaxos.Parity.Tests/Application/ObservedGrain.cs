@@ -1,6 +1,8 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.DurableJobs;
+using Orleans.Providers.Streams.Common;
 using Orleans.Streams;
+using Orleans.Timers;
 
 namespace CasPaxos.Parity.Tests;
 
@@ -14,7 +16,7 @@ public interface IObservedGrain : IGrainWithStringKey
     Task CloseAsync();
 }
 
-/// <summary>Reports what happens to it. Its key says whether it subscribes, and whether it can activate.</summary>
+/// <summary>Reports what happens to it. Its key says how it subscribes, and whether it can activate.</summary>
 public sealed class ObservedGrain(
     [PersistentState("observed")] IPersistentState<List<string>> stored, IServiceProvider services)
     : Grain, IObservedGrain, IRemindable, IDurableJobHandler
@@ -30,10 +32,15 @@ public sealed class ObservedGrain(
     public override async Task OnActivateAsync(CancellationToken cancellationToken)
     {
         Seen.Count($"activation {Key}");
+        var stream = this.GetStreamProvider(Seen.Streams).GetStream<string>(Namespace, Key);
         if (Key.EndsWith("subscriber", StringComparison.Ordinal))
         {
-            _subscription = await this.GetStreamProvider(Seen.Streams).GetStream<string>(Namespace, Key)
-                .SubscribeAsync((_, _) => StoreAsync("event"));
+            _subscription = await stream.SubscribeAsync((_, _) => StoreAsync("event"), StartOf("rewinding")!);
+        }
+
+        if (Key.Contains("resuming", StringComparison.Ordinal))
+        {
+            _subscription = await _subscription!.ResumeAsync((_, _) => StoreAsync("event"), StartOf("resuming"));
         }
 
         if (Key.StartsWith("failing", StringComparison.Ordinal))
@@ -56,6 +63,8 @@ public sealed class ObservedGrain(
     public async Task PlanAsync()
     {
         await this.RegisterOrUpdateReminder("daily", TimeSpan.FromSeconds(1), TimeSpan.FromDays(1));
+        await services.GetRequiredService<IReminderRegistry>().RegisterOrUpdateReminder(
+            GrainId.Create("observed", "failing sleeper"), "daily", TimeSpan.FromSeconds(1), TimeSpan.FromDays(1));
         await services.GetRequiredService<ILocalDurableJobManager>().ScheduleJobAsync(
             new() { Target = this.GetGrainId(), JobName = "once", DueTime = DateTimeOffset.UtcNow }, default);
     }
@@ -70,6 +79,10 @@ public sealed class ObservedGrain(
 
     public Task ExecuteJobAsync(IJobRunContext context, CancellationToken attemptCancellationToken) =>
         StoreAsync("job");
+
+    /// <summary>No queue has this token.</summary>
+    private EventSequenceTokenV2? StartOf(string word) =>
+        Key.Contains(word, StringComparison.Ordinal) ? new(1_000_000) : null;
 
     private async Task StoreAsync(string what)
     {
