@@ -1,5 +1,4 @@
 using CasPaxos.Orleans.Direct;
-using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace CasPaxos.Orleans.Streams.Tests;
