@@ -79,7 +79,7 @@ internal sealed partial class MissedTicks(
                 var slow = _missed.Where(static one => one.Value is { HasTimedOut: true, WasAbsent: false });
                 foreach (var ticks in slow.ToLookup(static one => one.Key.Grain.Type))
                 {
-                    ForgetIfDeliveredAsync(ticks).Ignore();
+                    Detached.Start(() => ForgetIfDeliveredAsync(ticks)).Ignore();
                 }
             }
         }
