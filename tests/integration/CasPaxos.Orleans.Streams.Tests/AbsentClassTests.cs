@@ -235,29 +235,53 @@ public sealed class AbsentClassTests
     }
 
     [Fact]
+    public async Task A_late_tick_activates_a_grain_that_fails_only_once()
+    {
+        _add = static silo => silo.UseCasPaxosReminders();
+        var broken = GrainId.Create("chore", $"broken{_chore.Key}");
+        await using var node = await StartNodeAsync();
+        var missed = node.Services.GetRequiredService<MissedTicks>();
+        await node.Client.GetGrain<IPlannerGrain>(0).RemindAsync(broken);
+        await node.WaitForLogAsync(3024);
+
+        await using var worker = await StartWorkerAsync(node);
+
+        await node.WaitForLogAsync(3025);
+        await Eventually.HoldsAsync(() => Task.FromResult(missed.IsEmpty));
+        Assert.Equal(1, ChoreGrain.CallsOf(broken));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
     [Trait("Category", "Slow")]
-    public async Task A_tick_that_has_timed_out_before_its_silo_left_is_repeated()
+    public async Task A_tick_that_has_timed_out_is_repeated_only_if_its_silo_has_not_answered_since(bool answers)
     {
         // Of so many reminders, some belong to the silo that stays.
         List<GrainId> slow = [.. Enumerable.Range(0, 20).Select(one => GrainId.Create("chore", $"{_chore.Key}{one}"))];
         _add = silo => silo.UseCasPaxosReminders().AddOutgoingGrainCallFilter(async call =>
         {
             await call.Invoke();
-            _ = slow.Contains(call.TargetId) ? throw new TimeoutException() : 0;
+            var isProbe = call.MethodName == nameof(IManagementGrain.GetRuntimeStatistics);
+            _ = slow.Contains(call.TargetId) || (isProbe && !answers) ? throw new TimeoutException() : 0;
         });
         await using var node = await StartNodeAsync();
+        var missed = node.Services.GetRequiredService<MissedTicks>();
+        missed.EvictionTime = TimeSpan.MaxValue;
         await using (await StartWorkerAsync(node))
         {
             await Task.WhenAll(slow.Select(node.Client.GetGrain<IPlannerGrain>(0).RemindAsync));
             await Eventually.HoldsAsync(() => Task.FromResult(slow.TrueForAll(one => ChoreGrain.CallsOf(one) > 0)));
+            await Task.Delay(TimeSpan.FromSeconds(2)); // The failures return, and the silo asks.
+            await Eventually.HoldsAsync(() => Task.FromResult(missed.IsEmpty == answers));
         }
 
         await Task.Delay(TimeSpan.FromSeconds(3)); // The silo notices the absence.
         await using var worker = await StartWorkerAsync(node);
 
-        await Eventually.HoldsAsync(() => Task.FromResult(slow.Exists(static one => ChoreGrain.CallsOf(one) > 1)));
-        await Task.Delay(TimeSpan.FromSeconds(2)); // The repeat has timed out too, but its class stays.
-        Assert.All(slow, static one => Assert.InRange(ChoreGrain.CallsOf(one), 1, 2));
+        await Eventually.HoldsAsync(() => Task.FromResult(answers || slow.Exists(one => ChoreGrain.CallsOf(one) > 1)));
+        await Task.Delay(TimeSpan.FromSeconds(2)); // A repeat has timed out too, but its class stays.
+        Assert.All(slow, one => Assert.InRange(ChoreGrain.CallsOf(one), 1, answers ? 1 : 2));
     }
 
     private static KnownSubscribers KnownOn(SingleSilo silo) =>
@@ -289,11 +313,16 @@ public sealed class AbsentClassTests
     }
 }
 
-/// <summary>Counts its jobs and ticks. Its first job fails.</summary>
+/// <summary>Counts its jobs and ticks. Its first job fails. A broken one counts its failed activations.</summary>
 [GrainType("chore")]
 public sealed class ChoreGrain : Grain, IChoreGrain, IDurableJobHandler, IRemindable
 {
     private static readonly ConcurrentDictionary<GrainId, int> Calls = [];
+
+    public override Task OnActivateAsync(CancellationToken cancellationToken) =>
+        this.GetPrimaryKeyString().StartsWith("broken", StringComparison.Ordinal)
+            ? throw new InvalidOperationException($"Activation {Count()} has failed.")
+            : Task.CompletedTask;
 
     public Task ExecuteJobAsync(IJobRunContext context, CancellationToken attemptCancellationToken) =>
         Count() > 1 ? Task.CompletedTask : throw new InvalidOperationException("Not yet.");
