@@ -27,6 +27,12 @@ internal sealed record Answer(object? Original, StreamSequenceToken? Token, bool
 /// </remarks>
 internal sealed class Handshake(Guid subscription)
 {
+    /// <summary>
+    /// A subscription that is owed the stored events waits so long for its start. None comes if its activation has
+    /// failed or its silo has died, and the events would be trimmed if it waited for the stream's next one.
+    /// </summary>
+    public static readonly TimeSpan AnnouncementMax = TimeSpan.FromMinutes(1);
+
     /// <summary>For so long, a replay waits for a grain that is still busy after it has subscribed.</summary>
     private static readonly TimeSpan BusyMax = TimeSpan.FromMinutes(5);
 
@@ -111,6 +117,14 @@ internal sealed class Handshake(Guid subscription)
         IsSearching = true;
         cursor.Follow(null);
         cursor.Cache.Starts.Apply(cursor);
+        if (IsNew && _announced is null)
+        {
+            await Task.Delay(AnnouncementMax, cursor.Cache.Time);
+            if (_announced is null && IsSearching && !cursor.IsDropped)
+            {
+                Expect(cursor, Answer.Earliest, isActive: false);
+            }
+        }
     }
 
     /// <summary>Keeps the start that the grain has announced. A searching cursor looks for events from there.</summary>

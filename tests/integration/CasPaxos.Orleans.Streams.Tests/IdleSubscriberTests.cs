@@ -66,6 +66,22 @@ public sealed class IdleSubscriberTests
         Assert.Equal([0, 1, 2], await visit.Inbox.WaitForAsync(2));
     }
 
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task It_also_gets_them_if_its_stream_stays_quiet()
+    {
+        await using var silo = await StartAsync(beginsEarliest: true);
+        var visit = new Visit(Start.None) { Throws = true, Resumes = true };
+        await silo.PublishAsync(visit.Stream, 0, 2);
+        await silo.DrainAsync();
+        await Assert.ThrowsAsync<InvalidOperationException>(visit.On(silo).CloseAsync);
+
+        visit.Throws = false;
+        await Task.Delay(Handshake.AnnouncementMax);
+
+        Assert.Equal([0, 1], await visit.Inbox.WaitForAsync(1));
+    }
+
     [Theory]
     [InlineData(Start.Token)]
     [InlineData(Start.Earliest)]
