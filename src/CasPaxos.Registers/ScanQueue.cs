@@ -28,7 +28,7 @@ internal sealed class ScanQueue(int scansMax, TimeProvider time)
         Func<Task<FoundPage>> scanAsync, TimeSpan patience, CancellationToken cancellationToken)
     {
         var began = time.GetTimestamp();
-        await _turns.WaitAsync(cancellationToken);
+        await Surroundings.EnterAsync(_turns, cancellationToken);
         try
         {
             if (_outage is { } outage && time.GetElapsedTime(Math.Max(began, outage.First), outage.Last) >= patience)

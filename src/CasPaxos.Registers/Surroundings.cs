@@ -19,6 +19,9 @@ internal static class Surroundings
     public static ConfigureAwaitOptions AnyThread =>
         Simulated is null ? ConfigureAwaitOptions.None : ConfigureAwaitOptions.ContinueOnCapturedContext;
 
+    /// <summary>The same for an await that does not throw.</summary>
+    public static ConfigureAwaitOptions AnyOutcome => ConfigureAwaitOptions.SuppressThrowing | AnyThread;
+
     /// <summary>
     /// For a source whose task goes through <c>WaitAsync</c>. With asynchronous continuations, .NET completes that wait
     /// on the thread pool, whatever the scheduler. A simulated scheduler runs nothing inline anyway.
@@ -36,6 +39,16 @@ internal static class Surroundings
 
     /// <summary>Does the same for synchronous work, also in the caller's context.</summary>
     public static Task Run(Action work) => Simulated?.Tasks.StartNew(work) ?? Task.Run(work);
+
+    /// <summary>Cancels a source, and runs its callbacks on the thread pool.</summary>
+    public static Task CancelAsync(CancellationTokenSource source) =>
+        Simulated is null ? source.CancelAsync() : Run(source.Cancel);
+
+    /// <summary>
+    /// Enters a semaphore. .NET ends a wait that can be cancelled on the thread pool, so a simulated one stays in line.
+    /// </summary>
+    public static Task EnterAsync(SemaphoreSlim semaphore, CancellationToken cancellationToken) => semaphore.WaitAsync(
+        Simulated is null || cancellationToken.IsCancellationRequested ? cancellationToken : CancellationToken.None);
 
     /// <summary>Runs an item behind the work that already waits, without any context.</summary>
     public static void Queue(IThreadPoolWorkItem item)

@@ -66,8 +66,13 @@ internal sealed class UsersFirst(BackgroundBudget budget)
     public void OnDeleted(long count) => _hasMuchToDelete = count >= ManyDeletions;
 
     /// <summary>Call it after each page of a periodic job.</summary>
-    public Task RestAfterScanAsync(TimeSpan worked, CancellationToken stop) => Task.WhenAll(
-        RestAsync(worked, stop), Task.Delay(_hasMuchToDelete ? default : budget.FindDiskRest(worked), Time, stop));
+    public async Task RestAfterScanAsync(TimeSpan worked, CancellationToken stop)
+    {
+        // Both rests run at once. Task.WhenAll would end on the thread pool if they are cancelled.
+        var forUsers = RestAsync(worked, stop);
+        await Task.Delay(_hasMuchToDelete ? default : budget.FindDiskRest(worked), Time, stop);
+        await forUsers;
+    }
 
     /// <summary>Call it after each page.</summary>
     /// <param name="node">A node that gets the users' writes.</param>

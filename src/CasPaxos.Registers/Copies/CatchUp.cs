@@ -100,7 +100,7 @@ internal sealed class CatchUp : IAsyncDisposable
     /// <summary>Ends the passes, and stores the positions, so that the next start compares little.</summary>
     public async ValueTask DisposeAsync()
     {
-        await _end.CancelAsync();
+        await Surroundings.CancelAsync(_end);
         await _running;
         foreach (var (follower, pass) in _peers.Values)
         {
@@ -122,7 +122,7 @@ internal sealed class CatchUp : IAsyncDisposable
         {
             await TryAsync(LookAsync);
             var pause = Measure() is { WholeAge: null } && FirstInterval < _interval ? FirstInterval : _interval;
-            await Task.Delay(pause, Time, _end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(pause, Time, _end.Token).ConfigureAwait(Surroundings.AnyOutcome);
         }
     }
 

@@ -95,8 +95,8 @@ internal sealed class RoomCheck(RegisterClient registers, MembershipOptions opti
     private async Task<List<(int Slot, StoreFigures Store)>> MeasureAsync(
         Configuration configuration, SlotSet slots, CancellationToken stop)
     {
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        deadline.CancelAfter(Patience);
+        using var late = new CancellationTokenSource(Patience, Surroundings.Clock);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(late.Token, stop);
         var calls = new List<(int Slot, Task<SlotStatus> Status)>();
         foreach (var slot in slots)
         {

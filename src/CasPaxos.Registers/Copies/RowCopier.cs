@@ -73,7 +73,7 @@ internal sealed class RowCopier(RegisterClient registers)
     public async Task<int> CopyAsync(
         CopyRoute route, IEnumerable<CopiedRow> named, CancellationToken cancellationToken)
     {
-        await _turn.WaitAsync(cancellationToken);
+        await Surroundings.EnterAsync(_turn, cancellationToken);
         try
         {
             var tally = new Tally();

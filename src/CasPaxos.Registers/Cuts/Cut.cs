@@ -57,10 +57,12 @@ internal sealed class Cut : IAsyncDisposable
         : $"{_configuration.Halves[0].PrepareQuorum}";
 
     /// <summary>Takes a cut. Writes pause for about one round trip and one commit.</summary>
+    /// <remarks>It runs in the caller's context, but not on its scheduler, which may be busy.</remarks>
     /// <exception cref="CutException">No cut is possible now.</exception>
     public static Task<Cut> TakeAsync(RegisterClient registers, CancellationToken cancellationToken) =>
-        // In the caller's context, but not on its scheduler, which may be busy.
-        Task.Run(new CutTaker(registers, cancellationToken).TakeAsync, cancellationToken);
+        cancellationToken.IsCancellationRequested
+            ? Task.FromCanceled<Cut>(cancellationToken)
+            : Surroundings.Run(new CutTaker(registers, cancellationToken).TakeAsync);
 
     /// <summary>Returns an earlier cut, if enough stores still keep it.</summary>
     /// <exception cref="CutException">The cut has expired, or too few stores answer.</exception>
@@ -231,7 +233,7 @@ internal sealed class Cut : IAsyncDisposable
     {
         if (Interlocked.Exchange(ref _wasRead, 0) == 1)
         {
-            _ = Detached.Start(() => RenewAsync(CancellationToken.None));
+            _ = Detached.Run(() => RenewAsync(CancellationToken.None));
         }
     }
 

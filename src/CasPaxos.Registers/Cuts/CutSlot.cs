@@ -92,10 +92,10 @@ internal sealed class CutSlot
     {
         using var deadline = new CancellationTokenSource(timeout, _time);
         var ping = DropNothingAsync();
-        await ping.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ping.ConfigureAwait(Surroundings.AnyOutcome);
         return ping.IsCompletedSuccessfully;
 
-        async Task DropNothingAsync() => await _store!.DropAsync(Guid.NewGuid(), deadline.Token);
+        async Task DropNothingAsync() => await _store!.DropAsync(Surroundings.NewGuid(), deadline.Token);
     }
 
     /// <summary>A store that does not get this ends the snapshot later by itself.</summary>

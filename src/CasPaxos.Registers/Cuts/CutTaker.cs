@@ -211,7 +211,7 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
         for (var isHurried = false; calls.Count > 0 && !either.IsCancellationRequested;)
         {
             await ((Task)Task.WhenAny(calls.Select(static one => one.Task))).WaitAsync(either.Token)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                .ConfigureAwait(Surroundings.AnyOutcome);
             foreach (var done in calls.FindAll(static one => one.Task.IsCompleted))
             {
                 calls.Remove(done);

@@ -66,7 +66,7 @@ internal sealed class SnapshotSet(
 
     private async Task<Guid> AddAsync(long epoch)
     {
-        var (id, snapshot) = (Guid.NewGuid(), await open(epoch));
+        var (id, snapshot) = (Surroundings.NewGuid(), await open(epoch));
         lock (_gate)
         {
             _entries.Add(new Entry(id, snapshot, time.CreateDetachedTimer(

@@ -103,7 +103,7 @@ internal sealed class PromiseSweep
     {
         private readonly Lock _gate = new();
         private readonly AcceptorReply?[] _replies = new AcceptorReply?[count];
-        private readonly TaskCompletionSource _complete = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private readonly TaskCompletionSource _complete = new(Surroundings.AsynchronousContinuations);
         private int _missing = count;
 
         public void Receive(int slot, long attempt, AcceptorReply reply)

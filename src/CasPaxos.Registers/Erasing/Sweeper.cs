@@ -47,7 +47,7 @@ internal sealed class Sweeper(RegisterClient client)
     {
         var eraser = new Eraser(
             key,
-            new ProposerId(Guid.NewGuid()),
+            new ProposerId(Surroundings.NewGuid()),
             client.Microseconds(),
             client.Configuration,
             client.Options.Proposer,
@@ -287,7 +287,7 @@ internal sealed class Sweeper(RegisterClient client)
             }
 
             await Task.Delay(interval, client.Time, cancellationToken)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                .ConfigureAwait(Surroundings.AnyOutcome);
         }
     }
 

@@ -64,7 +64,7 @@ internal sealed class HealingSurvey(
     public static async Task<T?> OrNullAsync<T>(Task<T> call, CancellationToken deadline)
         where T : class
     {
-        await ((Task)call.WaitAsync(deadline)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ((Task)call.WaitAsync(deadline)).ConfigureAwait(Surroundings.AnyOutcome);
         return call.IsCompletedSuccessfully ? await call : null;
     }
 

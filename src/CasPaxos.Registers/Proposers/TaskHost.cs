@@ -8,7 +8,7 @@ namespace CasPaxos.Registers.Proposers;
 internal sealed class TaskHost : IReplyTarget, IDisposable
 {
     private readonly Lock _gate = new();
-    private readonly TaskCompletionSource<Effect> _end = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<Effect> _end = new(Surroundings.AsynchronousContinuations);
     private readonly RegisterKey _key;
     private readonly RegisterTask _task;
     private readonly Shard _shard;

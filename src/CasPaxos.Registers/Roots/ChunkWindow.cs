@@ -47,7 +47,7 @@ internal sealed class ChunkWindow(int size)
         Func<Task<Outcome.Unavailable?>> transferAsync, CancellationToken cancellationToken)
     {
         var before = _outage;
-        await _room.WaitAsync(cancellationToken);
+        await Surroundings.EnterAsync(_room, cancellationToken);
         try
         {
             // Without a quorum, the waiting transfers would otherwise wait for their timeouts one after the other.

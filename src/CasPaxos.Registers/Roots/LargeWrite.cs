@@ -18,7 +18,7 @@ internal sealed class LargeWrite(IRegisterClient registers, RegisterKey key, Can
 
     /// <summary>Makes an operation on the root, with the caller's token.</summary>
     public Func<Change, Operation> NewOperation { get; init; } =
-        static change => new Operation(new OperationId(Guid.NewGuid()), change);
+        static change => new Operation(new OperationId(Surroundings.NewGuid()), change);
 
     /// <summary>The time of each operation on the root. The upload as a whole has no limit.</summary>
     public TimeSpan? Timeout { get; init; }

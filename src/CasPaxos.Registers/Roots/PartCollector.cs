@@ -231,7 +231,7 @@ internal sealed class PartCollector(IRegisterClient roots, PartStore parts)
             root, NewOperation(change) with { Token = read.Fence }, timeout: null, cancellationToken)
             is Outcome.Applied;
 
-    private static Operation NewOperation(Change change) => new(new OperationId(Guid.NewGuid()), change);
+    private static Operation NewOperation(Change change) => new(new OperationId(Surroundings.NewGuid()), change);
 
     private static IEnumerable<Found> Parse(RegisterPage page)
     {

@@ -26,10 +26,11 @@ internal sealed class PartRegisters(RegisterClient client) : IRegisterClient
             throw new ArgumentException("The key is not that of a part, or the operation has a token.", nameof(key));
         }
 
-        var outcome = await client.ExecuteAnyAsync(key, operation, timeout, cancellationToken).ConfigureAwait(false);
+        var outcome = await client.ExecuteAnyAsync(key, operation, timeout, cancellationToken)
+            .ConfigureAwait(Surroundings.AnyThread);
         if (operation.Change is Change.Delete && outcome is Outcome.Applied)
         {
-            await EraseAsync(key, cancellationToken).ConfigureAwait(false);
+            await EraseAsync(key, cancellationToken).ConfigureAwait(Surroundings.AnyThread);
         }
 
         // Parts would push the proposers of other registers out of the memory. That of a new part stays, because it

@@ -69,7 +69,7 @@ internal sealed class PartStore
     public Func<int> InlineBytesMax { get; init; } = static () => ChangeCatalog.PayloadBytesDefault;
 
     /// <summary>Returns the random half of the id of an upload.</summary>
-    public Func<long> NextRandom { get; init; } = static () => Random.Shared.NextInt64();
+    public Func<long> NextRandom { get; init; } = static () => Surroundings.Random.NextInt64();
 
     /// <summary>Returns the parts of a client; null if it is not one of this library.</summary>
     public static PartStore? Find(IRegisterClient registers) => registers.Find<IHasParts>()?.Parts;

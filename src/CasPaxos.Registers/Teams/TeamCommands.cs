@@ -96,7 +96,8 @@ internal sealed class TeamCommands(RegisterClient registers, Func<string, NewMem
     private Task<ConfigurationRecord> BeginAsync(HealingStep.HandOver step, Configuration now, CancellationToken stop)
     {
         var next = new ConfigurationRecord(
-            now.BeginHandOver(step.Takers), new ChangeProgress(Guid.NewGuid(), by) { RegistersPerSecond = Rate });
+            now.BeginHandOver(step.Takers),
+            new ChangeProgress(Surroundings.NewGuid(), by) { RegistersPerSecond = Rate });
         return WriteAsync(now, next, RestoreState.Begun(MemberCommands.Describe(next)), stop);
     }
 

@@ -19,7 +19,7 @@ internal sealed class RegisterCopy(RegisterKey root, ReadOnlyMemory<byte> value,
     /// <summary>For a provider that is made only for its serializers.</summary>
     public static RegisterCopy None { get; } = new(root: default, value: default, new PartSpool(buckets: 1));
 
-    public TimeProvider Time => TimeProvider.System;
+    public TimeProvider Time => Surroundings.Clock;
 
     public PartStore Parts => field ??= new PartStore(this, this);
 

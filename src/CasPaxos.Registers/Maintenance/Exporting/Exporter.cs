@@ -98,8 +98,8 @@ internal static class Exporter
         }
         finally
         {
-            await ended.CancelAsync();
-            await (reading ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Surroundings.CancelAsync(ended);
+            await (reading ?? Task.CompletedTask).ConfigureAwait(Surroundings.AnyOutcome);
         }
 
         Task<RegisterPage>? ReadNext(RegisterPage page) =>

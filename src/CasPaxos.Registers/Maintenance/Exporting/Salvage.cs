@@ -49,7 +49,7 @@ internal sealed class Salvage
         }
 
         _isClusterKnown = newest is not null;
-        _configuration = newest ?? Configuration.Majority(Guid.NewGuid(), epoch: 1, [Guid.NewGuid()]);
+        _configuration = newest ?? Configuration.Majority(Surroundings.NewGuid(), epoch: 1, [Surroundings.NewGuid()]);
         foreach (var (index, store) in stores.Index())
         {
             // The rows of a former member would bring erased registers back. Alone, it is still better than nothing.
@@ -106,7 +106,7 @@ internal sealed class Salvage
         {
             var request = new ScanRequest(Epoch: 0, prefix, after, pace.PageSize) { WithValues = true };
             var scans = stores.ConvertAll(store => store.ScanAsync(request, cancellation));
-            await ((Task)Task.WhenAll(scans)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)Task.WhenAll(scans)).ConfigureAwait(Surroundings.AnyOutcome);
             if (scans.Find(static scan => scan.Exception?.InnerException is ClusterException) is { } failed)
             {
                 stores.RemoveAt(scans.IndexOf(failed));

@@ -45,7 +45,7 @@ internal sealed class Importer
         _roots = options.DryRun || !(survey.HasRoots || survey.Trailer.Parts > 0)
             ? null
             : new RootImport(registers, options.Prefix is "" ? _name : $"{_name}, prefix {options.Prefix}");
-        _writes = new RegisterImport(registers, options, IsOwn, survey.Logs, Guid.NewGuid);
+        _writes = new RegisterImport(registers, options, IsOwn, survey.Logs, Surroundings.NewGuid);
         _room = survey.WantedBytes > BulkBytesMin ? new RoomCheck(registers, new MembershipOptions()) : null;
     }
 

@@ -17,7 +17,7 @@ internal readonly record struct LoadedPage(bool[] Created, bool IsRefused = fals
 internal sealed class PageLoad : IReplyTarget
 {
     private readonly Lock _gate = new();
-    private readonly TaskCompletionSource _answered = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _answered = new(Surroundings.AsynchronousContinuations);
     private readonly Dictionary<int, int> _refusals = []; // By slot.
     private readonly SlotSet[] _accepted;
 
@@ -37,7 +37,7 @@ internal sealed class PageLoad : IReplyTarget
         RegisterClient registers, FirstLoad load, List<(RegisterKey Key, ReadOnlyMemory<byte>? Value)> page)
     {
         var requests =
-            page.ConvertAll(row => row.Value is { } value ? load.Offer(row.Key, value, Guid.NewGuid()) : null);
+            page.ConvertAll(row => row.Value is { } value ? load.Offer(row.Key, value, Surroundings.NewGuid()) : null);
         var well = registers.Configurations.Shards[0].Queues.Where(static queue => queue.Health.IsWell)
             .Aggregate(default(SlotSet), static (slots, queue) => slots.With(queue.Slot));
         var slots =
@@ -60,7 +60,7 @@ internal sealed class PageLoad : IReplyTarget
         if (awaited > 0)
         {
             await host._answered.Task.WaitAsync(registers.Options.Timeout, registers.Time)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                .ConfigureAwait(Surroundings.AnyOutcome);
         }
 
         lock (host._gate)

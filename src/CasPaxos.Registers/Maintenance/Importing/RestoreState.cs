@@ -49,7 +49,7 @@ internal static partial class RestoreState
     /// <summary>Returns the id for a cluster that awaits a restore from its beginning.</summary>
     public static Guid NewClusterId()
     {
-        var bytes = Guid.NewGuid().ToByteArray(bigEndian: true);
+        var bytes = Surroundings.NewGuid().ToByteArray(bigEndian: true);
         bytes[6] = (byte)((IdVersion << 4) | (bytes[6] & 0x0F));
         return new Guid(bytes, bigEndian: true);
     }

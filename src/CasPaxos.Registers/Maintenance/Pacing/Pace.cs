@@ -227,8 +227,8 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
 
         public async ValueTask DisposeAsync()
         {
-            await _stop.CancelAsync();
-            await _work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Surroundings.CancelAsync(_stop);
+            await _work.ConfigureAwait(Surroundings.AnyOutcome);
             _stop.Dispose();
         }
     }

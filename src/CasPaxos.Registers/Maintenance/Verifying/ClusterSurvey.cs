@@ -38,8 +38,8 @@ internal sealed record ClusterSurvey(
     private static async Task<VerificationReport?> TryMeasureAsync(
         RegisterClient registers, CancellationToken cancellationToken)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(MeasuringMax);
+        using var late = new CancellationTokenSource(MeasuringMax, Surroundings.Clock);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
         try
         {
             var report = new VerificationReport();
