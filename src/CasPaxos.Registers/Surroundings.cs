@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace CasPaxos;
 
 /// <summary>
@@ -67,6 +69,21 @@ internal static class Surroundings
     public static IEnumerable<KeyValuePair<RegisterKey, T>> Enumerate<T>(
         IEnumerable<KeyValuePair<RegisterKey, T>> pairs) =>
         Simulated is null ? pairs : pairs.OrderBy(static pair => pair.Key.Text, StringComparer.Ordinal);
+
+    /// <summary>Returns tasks as they end. .NET's own method continues on the thread pool.</summary>
+    public static IAsyncEnumerable<Task<T>> WhenEach<T>(IEnumerable<Task<T>> tasks) =>
+        Simulated is null ? Task.WhenEach(tasks) : OnThisScheduler<T>([.. tasks]);
+
+    private static async IAsyncEnumerable<Task<T>> OnThisScheduler<T>(
+        List<Task<T>> left, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        while (left.Count > 0)
+        {
+            var ended = await Task.WhenAny(left).WaitAsync(cancellationToken);
+            left.Remove(ended);
+            yield return ended;
+        }
+    }
 }
 
 /// <summary>What a simulation gives to <see cref="Surroundings"/>.</summary>

@@ -105,7 +105,7 @@ public sealed record ClusterMembers(
             Total = change.Total,
 
             // The first step copies only the configuration register.
-            RegistersPerSecond = change.Rewritten > 1 && TimeProvider.System.GetUtcNow() - begun is { Ticks: > 0 } took
+            RegistersPerSecond = change.Rewritten > 1 && Surroundings.Clock.GetUtcNow() - begun is { Ticks: > 0 } took
                 ? change.Rewritten / took.TotalSeconds
                 : null,
         };

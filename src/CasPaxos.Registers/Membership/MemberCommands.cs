@@ -51,7 +51,7 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
             Member? member = joining is null
                 ? null
                 : await joining.CheckAsync(now.Configuration, change.Removed, cancellationToken);
-            var progress = new ChangeProgress(Guid.NewGuid(), Shorten(change.By))
+            var progress = new ChangeProgress(Surroundings.NewGuid(), Shorten(change.By))
             {
                 RegistersPerSecond = change.RegistersPerSecond,
             };
@@ -344,7 +344,8 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
             IsOfChange = true,
         };
         var (listed, failures) = (default(SlotSet), new List<string>());
-        await foreach (var scan in Task.WhenEach(registers.Configurations.QueuesOf(before.Slots).Select(async queue =>
+        var queues = registers.Configurations.QueuesOf(before.Slots);
+        await foreach (var scan in Surroundings.WhenEach(queues.Select(async queue =>
         {
             await queue.Acceptor.ScanAsync(request, cancellationToken);
             return queue;

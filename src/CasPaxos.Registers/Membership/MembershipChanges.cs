@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using CasPaxos.Changes;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Acceptors;
@@ -159,7 +158,7 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
     /// <summary>Rewrites the listed registers, not more than so many in a second.</summary>
     private async Task RewriteAsync(ChangeStep step, int rate, CancellationToken cancellationToken)
     {
-        var (began, done) = (Stopwatch.GetTimestamp(), 0);
+        var (began, done) = (Surroundings.Clock.GetTimestamp(), 0);
 
         // Users wait behind a batch, so only high rates get large ones.
         foreach (var batch in step.Left.ToArray().Chunk(Math.Min(options.Parallel, Math.Max(64, rate / 32))))
@@ -173,10 +172,10 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
             RegisterTelemetry.Of(HostEnvironment.Of(registers)).Copied(batch.Length);
             done += batch.Length;
             var planned = TimeSpan.FromSeconds((double)done / rate);
-            var left = planned - Stopwatch.GetElapsedTime(began);
+            var left = planned - Surroundings.Clock.GetElapsedTime(began);
             if (left > TimeSpan.Zero)
             {
-                await Task.Delay(left, cancellationToken);
+                await Task.Delay(left, Surroundings.Clock, cancellationToken);
             }
         }
     }
@@ -233,7 +232,7 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
                 return result;
             }
 
-            await Task.Delay(RetryAfter, cancellationToken);
+            await Task.Delay(RetryAfter, Surroundings.Clock, cancellationToken);
         }
     }
 }

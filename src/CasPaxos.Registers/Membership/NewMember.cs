@@ -44,7 +44,7 @@ internal sealed class NewMember(ISlotStore store, SlotServers servers) : IDispos
             (Facts, _name) = ((await store.ProbeAsync(cancellationToken)).In(slot), $"Replica {slot}");
             if ((_spent = Refill.FindSpent(store, Facts, current)) is not null)
             {
-                return new Member(Guid.NewGuid(), store.Address);
+                return new Member(Surroundings.NewGuid(), store.Address);
             }
         }
 
@@ -64,7 +64,7 @@ internal sealed class NewMember(ISlotStore store, SlotServers servers) : IDispos
             throw new ClusterException(problem, facts.ProblemMayPass);
         }
 
-        (Facts, var incarnation) = (facts, store.Incarnation ?? Guid.NewGuid());
+        (Facts, var incarnation) = (facts, store.Incarnation ?? Surroundings.NewGuid());
         switch (facts.Identity)
         {
             case null when facts.Offer is { } offer && offer.ClusterId != clusterId:

@@ -36,8 +36,7 @@ internal sealed class NodeSeeder(MembershipOptions options, TimeProvider time)
     /// <summary>Call it after the rewrites of a step, and before the step is recorded.</summary>
     public async Task OnRewrittenAsync(CancellationToken stop)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        patience.CancelAfter(options.NodePatience);
+        using var patience = RunningTime.Limit(options.NodePatience, stop);
         try
         {
             await Task.WhenAll(_peers.Select(peer => ConfirmAsync(peer, patience.Token)));

@@ -80,7 +80,7 @@ internal sealed class PromotionConfirmation(IReadOnlyList<ISlotStore> stores, Fi
             try
             {
                 answers[other] = await witness.HearAsync(promoted, mark: null, cancellationToken)
-                    .WaitAsync(Patience, cancellationToken);
+                    .WaitAsync(Patience, Surroundings.Clock, cancellationToken);
             }
             catch (Exception failure) when (failure is AcceptorUnavailableException or TimeoutException)
             {

@@ -46,7 +46,7 @@ internal sealed record RollCallQuestion(
         var (before, after) = (planned.Changing.Halves[0], planned.Changing.Halves[^1]);
         var joining = after.Slots.Except(before.Slots);
         return new(
-            Guid.NewGuid(),
+            Surroundings.NewGuid(),
             planned.Epoch - 1,
             joining.ToList().Select(slot => planned.Members[slot].Address).FirstOrDefault(),
             after.Slots.Except(joining).ToList().ToDictionary(static slot => slot, after.WeightOf),

@@ -39,7 +39,7 @@ internal static class RollCallTrial
     {
         var problems = new List<string>();
         var asked = missing > 0 ? question.Votes.Keys.Select(AskAsync).ToList() : [];
-        await foreach (var answer in Task.WhenEach(asked).WithCancellation(stop))
+        await foreach (var answer in Surroundings.WhenEach(asked).WithCancellation(stop))
         {
             var (slot, problem) = await answer;
             if (problem is not null)
@@ -80,7 +80,7 @@ internal static class RollCallTrial
     {
         try
         {
-            return await problem.WaitAsync(AnswerMax, stop);
+            return await problem.WaitAsync(AnswerMax, Surroundings.Clock, stop);
         }
         catch (TimeoutException)
         {

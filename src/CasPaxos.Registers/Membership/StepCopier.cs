@@ -82,7 +82,7 @@ internal sealed class StepCopier(RegisterClient registers, MembershipOptions opt
 
     /// <summary>The change may end before anybody needs this listing.</summary>
     private static async Task ObserveAsync(Task listing) =>
-        await listing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await listing.ConfigureAwait(Surroundings.AnyOutcome);
 
     private async Task RestAsync(ChangeStep step, int giver, int copied, int? rate, long began, CancellationToken stop)
     {
@@ -94,7 +94,7 @@ internal sealed class StepCopier(RegisterClient registers, MembershipOptions opt
         }
         else if (TimeSpan.FromSeconds((double)copied / rate ?? 0) - worked is { Ticks: > 0 } left)
         {
-            await Task.Delay(left, stop);
+            await Task.Delay(left, Surroundings.Clock, stop);
         }
     }
 

@@ -26,11 +26,11 @@ internal sealed class StepListing(RegisterClient registers, MembershipOptions op
         ChangeStep step, int limit, SlotSet wanted, SlotSet withValues, CancellationToken cancellationToken)
     {
         var request = new ScanRequest(step.Configuration.Epoch, Prefix: "", step.After, limit) { IsOfChange = true };
-        using var enough = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using var enough = RunningTime.Limit(Timeout.InfiniteTimeSpan, cancellationToken);
         var scans = registers.Configurations.Shards[0].Queues.Where(queue => step.Lists.Contains(queue.Slot))
             .ToDictionary(queue => ScanAsync(queue.Acceptor, queue.Slot), static queue => queue.Slot);
         var (intact, damaged, failures) = (new List<(int, ScanPage Page)>(), new List<(int, ScanPage)>(), "");
-        await foreach (var scan in Task.WhenEach(scans.Keys).WithCancellation(CancellationToken.None))
+        await foreach (var scan in Surroundings.WhenEach(scans.Keys).WithCancellation(CancellationToken.None))
         {
             wanted = wanted.Except(default(SlotSet).With(scans[scan]));
             try
@@ -48,7 +48,7 @@ internal sealed class StepListing(RegisterClient registers, MembershipOptions op
             {
                 if (wanted.Count == 0)
                 {
-                    await enough.CancelAsync();
+                    await Surroundings.CancelAsync(enough);
                     break;
                 }
 

@@ -78,8 +78,7 @@ internal sealed class StepReader(RegisterClient registers, MembershipOptions opt
     /// <summary>A node of an earlier release has no journal, and is a source all the same.</summary>
     private async Task<long?> TryReadPositionAsync(Configuration configuration, int slot, CancellationToken stop)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        patience.CancelAfter(options.NodePatience);
+        using var patience = RunningTime.Limit(options.NodePatience, stop);
         try
         {
             return NodeOf(configuration, slot) is { } node
@@ -133,8 +132,7 @@ internal sealed class StepReader(RegisterClient registers, MembershipOptions opt
             }
         }
 
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        patience.CancelAfter(options.NodePatience);
+        using var patience = RunningTime.Limit(options.NodePatience, stop);
         return NodeOf(configuration, slot) is not { } target ? null : await TryAsync(
             slot,
             async () => route with { Target = (slot, target, await target.BeginInstallAsync(patience.Token)) },

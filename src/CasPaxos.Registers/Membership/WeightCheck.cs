@@ -16,8 +16,7 @@ internal static class WeightCheck
     public static async Task<List<SlotFacts>> AskAsync(
         Configuration configuration, Func<string, NewMember?>? find, CancellationToken cancellationToken)
     {
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(Patience);
+        using var deadline = RunningTime.Limit(Patience, cancellationToken);
         var facts = await Task.WhenAll(configuration.All.ToList().Select(async slot =>
         {
             // A database has no release, and fails by itself, as far as the cluster knows.

@@ -19,7 +19,7 @@ internal sealed class ConfigurationSource
     private volatile Configuration _current;
     private long _wanted;
     private Task _search = Task.CompletedTask;
-    private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private TaskCompletionSource _changed = new(Surroundings.AsynchronousContinuations);
     private bool _isSearching;
 
     /// <param name="configuration">The first configuration.</param>
@@ -72,7 +72,7 @@ internal sealed class ConfigurationSource
 
                 _current = configuration;
                 _changed.SetResult();
-                _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+                _changed = new(Surroundings.AsynchronousContinuations);
                 _telemetry.Configured(configuration.Epoch);
             }
         }
@@ -110,7 +110,7 @@ internal sealed class ConfigurationSource
     {
         var known = _current;
         var (answered, differed) = (default(SlotSet), default(SlotSet));
-        await foreach (var exchange in Task.WhenEach(Shards[0].Queues.Select(
+        await foreach (var exchange in Surroundings.WhenEach(Shards[0].Queues.Select(
             queue => ExchangeAsync(queue, known, cancellationToken))))
         {
             if (await exchange is (var slot, var epoch))

@@ -18,9 +18,9 @@ internal static class ClusterDecisions
     {
         var majority = (stores.Count / 2) + 1;
         return new Configuration(
-            clusterId ?? Guid.NewGuid(),
+            clusterId ?? Surroundings.NewGuid(),
             FirstEpoch,
-            stores.Select(store => new Member(store.Incarnation ?? Guid.NewGuid(), store.Address)),
+            stores.Select(store => new Member(store.Incarnation ?? Surroundings.NewGuid(), store.Address)),
             prepareQuorum ?? majority,
             acceptQuorum ?? majority);
     }
@@ -30,7 +30,9 @@ internal static class ClusterDecisions
     public static Configuration PlanTeams(IReadOnlyList<ISlotStore> stores, int teams, Guid? clusterId) =>
         stores.All(static store => HealingSurvey.IsNode(store.Address))
             ? MapChanges.Plan(
-                clusterId ?? Guid.NewGuid(), [.. stores.Select(one => new Member(Guid.NewGuid(), one.Address))], teams)
+                clusterId ?? Surroundings.NewGuid(),
+                [.. stores.Select(one => new Member(Surroundings.NewGuid(), one.Address))],
+                teams)
             : throw new ArgumentException("Only nodes can form several shards. A cluster with a database has one.");
 
     /// <summary>Returns the configuration of an interrupted init; null if there was none.</summary>

@@ -14,7 +14,7 @@ internal static class InitWait
     public static async Task<T> RunAsync<T>(
         Func<Task<T>> attempt, TimeSpan patience, Action<string> waits, CancellationToken cancellationToken)
     {
-        var (began, last) = (TimeProvider.System.GetTimestamp(), "");
+        var (began, last) = (Surroundings.Clock.GetTimestamp(), "");
         while (true)
         {
             try
@@ -22,14 +22,14 @@ internal static class InitWait
                 return await attempt();
             }
             catch (ClusterException early)
-                when (early.AwaitsSlot && TimeProvider.System.GetElapsedTime(began) + RetryAfter < patience)
+                when (early.AwaitsSlot && Surroundings.Clock.GetElapsedTime(began) + RetryAfter < patience)
             {
                 if (early.Message != last)
                 {
                     waits(last = early.Message);
                 }
 
-                await Task.Delay(RetryAfter, cancellationToken);
+                await Task.Delay(RetryAfter, Surroundings.Clock, cancellationToken);
             }
         }
     }

@@ -123,7 +123,7 @@ internal sealed class OpenedMembers(FoundStores stores, SlotServers servers, Tim
             if (!members.Contains(slot) && member.Incarnation != _hosted)
             {
                 _opened.Remove(member);
-                _left.Add(slot, (time ?? TimeProvider.System).CreateDetachedTimer(
+                _left.Add(slot, (time ?? Surroundings.Clock).CreateDetachedTimer(
                     _ => Close(slot), state: null, CloseAfter, Timeout.InfiniteTimeSpan));
             }
         }

@@ -18,11 +18,11 @@ internal static class QuorumProbe
         TimeSpan least,
         CancellationToken cancellationToken)
     {
-        var began = TimeProvider.System.GetTimestamp();
+        var began = Surroundings.Clock.GetTimestamp();
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var probes = stores.Select(store => store.ProbeAsync(end.Token)).ToList();
         List<SlotFacts> answers = [.. known];
-        await foreach (var probe in Task.WhenEach(probes).WithCancellation(cancellationToken))
+        await foreach (var probe in Surroundings.WhenEach(probes).WithCancellation(cancellationToken))
         {
             answers.Add(await probe);
             if (HaveQuorum(answers))
@@ -31,14 +31,15 @@ internal static class QuorumProbe
             }
         }
 
-        var taken = TimeProvider.System.GetElapsedTime(began);
-        await ((Task)Task.WhenAll(probes)).WaitAsync(least - taken > taken ? least - taken : taken, cancellationToken)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var taken = Surroundings.Clock.GetElapsedTime(began);
+        await ((Task)Task.WhenAll(probes))
+            .WaitAsync(TimeSpans.Max(least - taken, taken), Surroundings.Clock, cancellationToken)
+            .ConfigureAwait(Surroundings.AnyOutcome);
         cancellationToken.ThrowIfCancellationRequested();
         var facts = await Task.WhenAll(probes.Select((probe, index) => probe.IsCompleted
             ? probe
             : Task.FromResult(Late(known.Count + index, stores[index]))));
-        await end.CancelAsync();
+        await Surroundings.CancelAsync(end);
         return [.. facts];
     }
 

@@ -193,7 +193,7 @@ internal sealed class SlotMarks(
     private async Task CarryBrieflyAsync()
     {
         Task carried = CarryAsync();
-        await carried.WaitAsync(SettleMax).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await carried.WaitAsync(SettleMax, Surroundings.Clock).ConfigureAwait(Surroundings.AnyOutcome);
     }
 
     /// <summary>Says whom a copy still waits for; null if the store is no copy, or has all the answers.</summary>
@@ -230,7 +230,7 @@ internal sealed class SlotMarks(
         do
         {
             pause = await CarryAsync() ? Interval : pause * 2 < IntervalMax ? pause * 2 : IntervalMax;
-            await Task.Delay(pause, end).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(pause, Surroundings.Clock, end).ConfigureAwait(Surroundings.AnyOutcome);
             more = pause > Interval || Volatile.Read(ref _news) != 0;
         }
         while (more && !end.IsCancellationRequested);
@@ -317,7 +317,7 @@ internal sealed class SlotMarks(
         var answers = new ConcurrentDictionary<Guid, IReadOnlyList<OpeningMark>>();
         var hearsay = new ConcurrentQueue<IReadOnlyList<OpeningMark>>();
         var faults = new ConcurrentDictionary<Guid, string>();
-        using var hurry = new CancellationTokenSource();
+        using var hurry = RunningTime.Limit(Timeout.InfiniteTimeSpan);
         await Task.WhenAll(asked.Select(async other =>
         {
             try

@@ -30,7 +30,7 @@ internal sealed class SlotServers(bool sharingAllowed, Remedies? remedies = null
     /// </summary>
     public Dictionary<Guid, ISlotWitness> FindWitnesses(Guid own)
     {
-        var others = _witnesses.Where(other => other.Key != own);
+        var others = _witnesses.Where(other => other.Key != own).OrderBy(static other => other.Key);
         if (Configuration is not { Map: not null } known || known.FindSlot(own) is not { } slot)
         {
             return others.ToDictionary();
