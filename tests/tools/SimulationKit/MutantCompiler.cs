@@ -41,7 +41,11 @@ internal static class MutantCompiler
     /// <param name="mutant">The mutant.</param>
     /// <param name="type">A type whose source is embedded.</param>
     /// <param name="replaced">The libraries whose whole source is embedded.</param>
-    public static Type Build(Mutant mutant, Type type, params Assembly[] replaced)
+    public static Type Build(Mutant mutant, Type type, params Assembly[] replaced) =>
+        Build(mutant, type, new AssemblyLoadContext(mutant.Name), replaced);
+
+    /// <summary>Does the same in a context, which may hold broken copies of the libraries below.</summary>
+    public static Type Build(Mutant mutant, Type type, AssemblyLoadContext context, params Assembly[] replaced)
     {
         var folder = mutant.Patches is [var first, ..] ? FolderOf(first.File) : "";
         var compilation = Prepared.GetOrAdd((folder, type), _ =>
@@ -54,7 +58,7 @@ internal static class MutantCompiler
                 .RemoveReferences(whole.References.Where(
                     reference => Array.Exists(replaced, library => library.Location == reference.Display)));
         });
-        return Load(mutant, compilation, new AssemblyLoadContext(mutant.Name)).GetType(type.FullName!)!;
+        return Load(mutant, compilation, context).GetType(type.FullName!)!;
     }
 
     /// <summary>Returns the files that the patches change, with the patches applied.</summary>

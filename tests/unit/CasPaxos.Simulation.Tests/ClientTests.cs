@@ -53,7 +53,8 @@ public sealed class ClientTests
         };
         using var other = Process.Start(start)!;
 
-        var hash = Enumerable.Range(1, 40).Aggregate(0UL, static (all, seed) => all ^ ClientRun.Run(seed).TraceHash);
+        var hash = Enumerable.Range(1, 40).SelectMany(static seed => ClientRun.WithClusters(seed))
+            .Aggregate(0UL, static (all, seed) => all ^ ClientRun.Run(seed).TraceHash);
 
         Assert.Contains($"trace {hash:x16}", await other.StandardOutput.ReadToEndAsync(), StringComparison.Ordinal);
     }

@@ -13,7 +13,7 @@ internal static class ClientReport
 
     /// <summary>Runs seeds, and prints each failing one at once. The exit code is 1 if there is one.</summary>
     /// <param name="first">The first seed.</param>
-    /// <param name="count">The most seeds.</param>
+    /// <param name="count">The most seeds, without those of clusters that run beside them.</param>
     /// <param name="duration">No further seed begins after so long.</param>
     /// <param name="output">Gets the report.</param>
     public static int Run(long first, long count, TimeSpan duration, TextWriter output)
@@ -24,27 +24,31 @@ internal static class ClientReport
         {
             while (clock.Elapsed < duration && Interlocked.Increment(ref taken) is var number && number <= count)
             {
-                var seed = first + number - 1;
-                var result = ClientRun.Run(seed);
-                lock (gate)
-                {
-                    seeds++;
-                    operations += result.Operations;
-                    unknown += result.Unknown;
-                    hash ^= result.TraceHash;
-                    if (result.Violation is { } violation)
-                    {
-                        violations++;
-                        output.WriteLine($"Seed {seed} ({ClientRun.KindOf(seed)}): {violation}.");
-                        output.WriteLine($"  Replay: {Command} --seed {seed} --html seed-{seed}.html");
-                    }
-                }
+                Array.ForEach(ClientRun.WithClusters(first + number - 1), RunSeed);
             }
         });
         output.WriteLine(
             $"{seeds:N0} seeds from {first}, {operations:N0} operations, {unknown:N0} of them unknown, " +
             $"trace {hash:x16}, {violations} violations, {clock.Elapsed.TotalSeconds:N1} s.");
         return violations > 0 ? 1 : 0;
+
+        void RunSeed(long seed)
+        {
+            var result = ClientRun.Run(seed);
+            lock (gate)
+            {
+                seeds++;
+                operations += result.Operations;
+                unknown += result.Unknown;
+                hash ^= result.TraceHash;
+                if (result.Violation is { } violation)
+                {
+                    violations++;
+                    output.WriteLine($"Seed {seed} ({ClientRun.WorkloadOf(seed)}): {violation}.");
+                    output.WriteLine($"  Replay: {Command} --seed {seed} --html seed-{seed}.html");
+                }
+            }
+        }
     }
 
     /// <summary>Replays one seed. The exit code is 1 if it has a violation.</summary>

@@ -1,3 +1,4 @@
+using CasPaxos.Simulation.Clusters;
 using Line = (long Time, int Register, string Kind, string Text, string? From, string? To);
 
 namespace CasPaxos.Simulation.Clients;
@@ -17,6 +18,13 @@ internal static class ClientRun
 
     public static WorkloadKind KindOf(long seed) => Kinds[(ulong)seed % (ulong)Kinds.Length];
 
+    public static string WorkloadOf(long seed) =>
+        seed >= ClusterRun.FirstSeed ? ClusterRun.WorkloadOf(seed) : $"{KindOf(seed)}";
+
+    /// <summary>Returns a seed, and after each second small one a seed of a whole cluster.</summary>
+    public static long[] WithClusters(long seed) =>
+        seed is > 0 and < FirstFullSize && seed % 2 == 0 ? [seed, ClusterRun.SeedOf((seed / 2) - 1)] : [seed];
+
     public static (string? Violation, int Operations, int Unknown, ulong TraceHash) Run(long seed)
     {
         var world = new ClientWorld(seed);
@@ -35,9 +43,10 @@ internal static class ClientRun
     }
 
     /// <summary>Draws the mix of a seed; null if its workload has none.</summary>
-    public static Mix? MixOf(long seed) => KindOf(seed) is not WorkloadKind.Contention and var kind
-        ? Mix.Draw(kind, seed, isFullSize: seed >= FirstFullSize)
-        : null;
+    public static Mix? MixOf(long seed) =>
+        seed < ClusterRun.FirstSeed && KindOf(seed) is not WorkloadKind.Contention and var kind
+            ? Mix.Draw(kind, seed, isFullSize: seed >= FirstFullSize)
+            : null;
 
     public static List<SiloCall> Serve(ClientWorld world, Mix mix, bool isControl)
     {
@@ -49,6 +58,12 @@ internal static class ClientRun
     /// <returns>Describes the result, beside that of the control.</returns>
     private static Func<string> Play(ClientWorld world)
     {
+        if (world.Seed >= ClusterRun.FirstSeed)
+        {
+            ClusterRun.Play(world);
+            return static () => "";
+        }
+
         if (MixOf(world.Seed) is not { } mix)
         {
             var contention = new Contention(world);

@@ -35,6 +35,17 @@ internal sealed class JudgedClient
         static Guid IdOf(int number) => new(number + 1, 0, 0, new byte[8]);
     }
 
+    /// <summary>Judges a client that runs beside other work. Only its own timers and the pulse may last.</summary>
+    public JudgedClient(ClientWorld world, string name, ClientProcess process, Func<RegisterClient> create)
+    {
+        _ = process.RunningTime;
+        var others = process.Timers - 1;
+        (_world, Name, Process, _client) = (world, name, process, create());
+        _ownTimers = process.Timers - others;
+    }
+
+    public RegisterClient Registers => _client;
+
     public string Name { get; }
 
     public ClientProcess Process { get; }

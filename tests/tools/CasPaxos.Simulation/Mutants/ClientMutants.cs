@@ -86,5 +86,6 @@ internal static class ClientMutants
         {
             From = 111,
         },
+        .. ClusterMutants.All,
     ];
 }

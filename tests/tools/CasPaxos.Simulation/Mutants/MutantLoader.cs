@@ -20,6 +20,12 @@ internal static class MutantLoader
         internal static class GeneratedJson { public static readonly DefaultJsonTypeInfoResolver Default = new(); }
         """;
 
+    private static readonly Assembly[] Layers =
+    [
+        typeof(Ballot).Assembly, typeof(IRegisterClient).Assembly, typeof(Coordinator).Assembly,
+        typeof(LogClient).Assembly, typeof(MutantLoader).Assembly,
+    ];
+
     private static readonly ConcurrentDictionary<string, CSharpCompilation> Libraries = new();
     private static readonly Lazy<CSharpCompilation> Engine = new(() =>
         Compile("core/", "listing/", "engine/", "kit/EventQueue.cs", "kit/SimulationRandom.cs"));
@@ -73,32 +79,45 @@ internal static class MutantLoader
             ? MutantCompiler.Load(mutant, Copies.Value, new AssemblyLoadContext(mutant.Name))
             : mutant.Patches[0].File.StartsWith("evictions/", StringComparison.Ordinal)
             ? MutantCompiler.Load(mutant, Evictions.Value, new AssemblyLoadContext(mutant.Name))
-            : mutant.Patches[0].File.StartsWith("client/", StringComparison.Ordinal)
-            ? MutantCompiler.Build(mutant, typeof(Clients.ClientRun), typeof(RegisterClient).Assembly).Assembly
-            : LoadBelowSimulator(mutant);
+            : mutant.Patches.Any(IsOfClient)
+            ? LoadClient(mutant)
+            : LoadBelowSimulator(mutant, new AssemblyLoadContext(mutant.Name));
+
+    private static bool IsOfClient(Patch patch) => patch.File.StartsWith("client/", StringComparison.Ordinal);
+
+    /// <summary>Breaks the register client with its simulation, and the core below them if a patch names it.</summary>
+    private static Assembly LoadClient(Mutant mutant)
+    {
+        var (context, patches) = (new AssemblyLoadContext(mutant.Name), mutant.Patches.ToLookup(IsOfClient));
+        if (patches[false].Any())
+        {
+            LoadLibrary(mutant with { Patches = [.. patches[false]] }, context);
+        }
+
+        var client = mutant with { Patches = [.. patches[true]] };
+        return MutantCompiler.Build(client, typeof(Clients.ClientRun), context, Layers[1]).Assembly;
+    }
 
     /// <summary>Breaks one library, and returns a new copy of this assembly that uses it.</summary>
-    private static Assembly LoadBelowSimulator(Mutant mutant)
+    private static Assembly LoadBelowSimulator(Mutant mutant, AssemblyLoadContext context) => Array.ConvertAll(
+        Layers[(LoadLibrary(mutant, context) + 1)..], above => context.LoadFromAssemblyPath(above.Location))[^1];
+
+    /// <returns>The number of the broken library's layer.</returns>
+    private static int LoadLibrary(Mutant mutant, AssemblyLoadContext context)
     {
-        var (context, simulator) = (new AssemblyLoadContext(mutant.Name), typeof(MutantLoader).Assembly);
-        Assembly[] layers =
-        [
-            typeof(Ballot).Assembly, typeof(IRegisterClient).Assembly, typeof(Coordinator).Assembly,
-            typeof(LogClient).Assembly, simulator,
-        ];
         var folder = mutant.Patches[0].File.Split('/')[0];
         var broken = folder switch { "core" => 0, "logs" => 3, _ => 2 };
         var identity = $"""
-            [assembly: System.Reflection.AssemblyVersion("{layers[broken].GetName().Version}")]
-            [assembly: System.Runtime.CompilerServices.InternalsVisibleTo("{simulator.GetName().Name}")]
-            [assembly: System.Runtime.CompilerServices.InternalsVisibleTo("{layers[1].GetName().Name}")]
+            [assembly: System.Reflection.AssemblyVersion("{Layers[broken].GetName().Version}")]
+            [assembly: System.Runtime.CompilerServices.InternalsVisibleTo("{Layers[^1].GetName().Name}")]
+            [assembly: System.Runtime.CompilerServices.InternalsVisibleTo("{Layers[1].GetName().Name}")]
             """;
         var library = Libraries.GetOrAdd(folder, _ => Compile($"{folder}/")
-            .WithAssemblyName(layers[broken].GetName().Name)
+            .WithAssemblyName(Layers[broken].GetName().Name)
             .AddSyntaxTrees(MutantCompiler.Parse("identity.cs", identity))
-            .AddReferences(layers[..broken].Select(static below => MetadataReference.CreateFromFile(below.Location))));
+            .AddReferences(Layers[..broken].Select(static below => MetadataReference.CreateFromFile(below.Location))));
         MutantCompiler.Load(mutant, library, context);
-        return Array.ConvertAll(layers[(broken + 1)..], above => context.LoadFromAssemblyPath(above.Location))[^1];
+        return broken;
     }
 
     /// <summary>It references only the framework and the checker, because the core may be compiled with it.</summary>

@@ -1,0 +1,134 @@
+using CasPaxos.Registers;
+using CasPaxos.Registers.Slots;
+using CasPaxos.Simulation.Clients;
+
+namespace CasPaxos.Simulation.Clusters;
+
+/// <summary>The modelled servers and the processes of one seed. Times are in seconds.</summary>
+internal sealed class Cluster
+{
+    /// <summary>For so long after the init, faults begin.</summary>
+    public const double FaultSeconds = 20;
+
+    /// <summary>The longest time of one fault.</summary>
+    public const double FaultMax = 6;
+
+    private readonly List<(ClusterProcess Process, Action Killed)> _processes = [];
+    private readonly List<ModelServer> _first;
+    private Configuration? _newest;
+    private double _calmFrom = double.MaxValue;
+
+    /// <param name="world">The time and the random numbers.</param>
+    /// <param name="members">How many servers the init gets.</param>
+    /// <param name="hasNodes">False for databases.</param>
+    public Cluster(ClientWorld world, int members, bool hasNodes)
+    {
+        (World, HasNodes) = (world, hasNodes);
+        _first = [.. Enumerable.Range(0, members).Select(_ => AddServer())];
+        Options = JudgedClient.OptionsFor(8L << 30, hasGrains: false) with
+        {
+            BatchMax = Random.Pick(2, 256),
+            ProposersMax = Random.Pick(2, 10_000),
+            ProposerIdleMax = TimeSpan.FromSeconds(5),
+        };
+    }
+
+    public ClientWorld World { get; }
+
+    public SimulationRandom Random => World.Random;
+
+    public bool HasNodes { get; }
+
+    public RegisterClientOptions Options { get; }
+
+    /// <summary>All servers, also those that are no members.</summary>
+    public List<ModelServer> Servers { get; } = [];
+
+    /// <summary>Makes the acceptors of all processes. A subclass can add further abilities of a store.</summary>
+    public Func<SlotSeat, ModelAcceptor> NewAcceptor { get; set; } = static seat => new(seat);
+
+    /// <summary>The processes that are alive.</summary>
+    public List<ClusterProcess> Processes =>
+        [.. _processes.Select(static one => one.Process).Where(static one => !one.Process.IsDead)];
+
+    /// <summary>True when no further fault begins. The last one ends within <see cref="FaultMax"/>.</summary>
+    public bool IsCalm => World.Now >= _calmFrom;
+
+    /// <summary>The newest configuration that any store has had. Only faults and judges may use it.</summary>
+    public Configuration Newest => _newest = Servers.Select(static server => server.Disk.Identity?.Configuration)
+        .Prepend(_newest).OfType<Configuration>().MaxBy(static configuration => configuration.Epoch)!;
+
+    /// <summary>The slots of <see cref="Newest"/> whose data is lost or old.</summary>
+    public SlotSet Lost => SlotSet.Of(Newest.All.ToList().Where(slot =>
+        ServerOf(slot).Disk is not { IsOld: false, Identity: { Displaced: null } identity }
+        || identity.Incarnation != Newest.Incarnations[slot]));
+
+    /// <summary>Returns the server at the address of a slot of <see cref="Newest"/>.</summary>
+    public ModelServer ServerOf(int slot) => Servers.Single(server => server.Address == Newest.Members[slot].Address);
+
+    public ModelServer AddServer()
+    {
+        var costs = new StoreCosts(Random.Pick(0.001, 0.001, 0.02, 0.06), Random.Pick(0.001, 0.005), Write: 0)
+        {
+            Jitter = 0.5,
+        };
+        Servers.Add(new(World, $"{(HasNodes ? "node" : "db")}{Servers.Count}", HasNodes, costs));
+        return Servers[^1];
+    }
+
+    /// <summary>Returns the servers in the options of a process that starts now.</summary>
+    public List<ModelServer> DrawListed()
+    {
+        var members = Newest.All.ToList().ConvertAll(ServerOf);
+        return Random.Pick(members, members, _first, [Random.Pick<ModelServer>([.. members])]);
+    }
+
+    /// <summary>Starts a process, which opens the cluster and then does its work. Faults may pause or kill it.</summary>
+    /// <param name="role">Begins its name.</param>
+    /// <param name="work">Runs on the process. An exception is a violation.</param>
+    /// <returns>True when the work has ended, and the process is still open. False if it was killed before.</returns>
+    public Task<bool> StartProcess(string role, Func<ClusterProcess, Task> work)
+    {
+        var process = new ClusterProcess(this, $"{role} {_processes.Count}");
+        var ended = new TaskCompletionSource<bool>();
+        _processes.Add((process, () => ended.TrySetResult(false)));
+        World.Start(process.Process, async () =>
+        {
+            await process.OpenAsync();
+            await work(process);
+            ended.TrySetResult(true);
+        });
+        return ended.Task;
+    }
+
+    /// <summary>Does the same, and starts another process whenever one is killed before its work has ended.</summary>
+    public async Task KeepRunningAsync(string role, Func<ClusterProcess, Task> work)
+    {
+        while (!await StartProcess(role, work))
+        {
+            await World.SleepAsync(Random.NextDouble());
+        }
+    }
+
+    public void Kill(ClusterProcess process)
+    {
+        process.Process.IsDead = true;
+        _processes.Find(one => one.Process == process).Killed();
+    }
+
+    /// <summary>Initialises the cluster, lets the actors work and judge, and closes all processes.</summary>
+    public async Task RunAsync(IReadOnlyList<IClusterActor> actors)
+    {
+        var init = new ClusterProcess(this, "init");
+        await ClusterSlots.InitializeAsync(
+            [.. _first.Select(init.StoreOf)], new(null, null, Resume: false, AllowSharedServer: false), default);
+        _calmFrom = World.Now + FaultSeconds;
+        await Task.WhenAll(actors.Select(static actor => actor.RunAsync()));
+        foreach (var actor in actors)
+        {
+            await actor.JudgeAsync();
+        }
+
+        await Task.WhenAll(from one in Processes where one.IsOpen select one.Process.RunAsync(one.CloseAsync));
+    }
+}

@@ -1,0 +1,44 @@
+using CasPaxos.Simulation.Clients;
+
+namespace CasPaxos.Simulation.Clusters;
+
+/// <summary>One seed of a whole cluster: the shipped library in several processes, over modelled servers.</summary>
+internal static class ClusterRun
+{
+    public const long FirstSeed = 2_000_000_000;
+
+    /// <summary>Each workload has a range of so many seeds, so a further workload changes no seed's meaning.</summary>
+    private const long SeedsOfWorkload = 100_000_000;
+
+    private static readonly (string Name, Func<ClientWorld, (Cluster, IClusterActor[])> Draw)[] Workloads =
+    [
+        ("Stores", DrawStores),
+    ];
+
+    public static string WorkloadOf(long seed) => Workloads[NumberOf(seed)].Name;
+
+    public static long FirstSeedOf(string workload) =>
+        FirstSeed + (SeedsOfWorkload * Array.FindIndex(Workloads, one => one.Name == workload));
+
+    /// <summary>Returns the seeds of all workloads in turn, for the numbers from 0 on.</summary>
+    public static long SeedOf(long number) =>
+        FirstSeed + (SeedsOfWorkload * (number % Workloads.Length)) + (number / Workloads.Length % SeedsOfWorkload);
+
+    public static void Play(ClientWorld world)
+    {
+        var (name, draw) = Workloads[NumberOf(world.Seed)];
+        var (cluster, actors) = draw(world);
+        var servers = $"{cluster.Servers.Count} {(cluster.HasNodes ? "nodes" : "databases")}";
+        world.Note("note", $"{name}: {servers}; {string.Join<IClusterActor>("; ", actors)}");
+        world.Play(() => cluster.RunAsync(actors));
+        world.CheckHistory();
+    }
+
+    private static long NumberOf(long seed) => (seed - FirstSeed) / SeedsOfWorkload % Workloads.Length;
+
+    private static (Cluster, IClusterActor[]) DrawStores(ClientWorld world)
+    {
+        var cluster = new Cluster(world, world.Random.Pick(3, 3, 4, 5), hasNodes: world.Random.Chance(0.5));
+        return (cluster, [new ClusterFaults(cluster), new Callers(cluster)]);
+    }
+}

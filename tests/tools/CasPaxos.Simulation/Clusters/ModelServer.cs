@@ -1,0 +1,107 @@
+using CasPaxos.Acceptors;
+using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Slots;
+using CasPaxos.Simulation.Clients;
+
+namespace CasPaxos.Simulation.Clusters;
+
+/// <summary>The machine of one store: a node or a database. Each request takes effect at one instant.</summary>
+internal sealed class ModelServer(ClientWorld world, string name, bool isNode, StoreCosts costs)
+{
+    private double _freeAt;
+    private double _downUntil;
+
+    /// <summary>Raised after a row was written or erased.</summary>
+    public event Action<RegisterKey>? RowChanged;
+
+    /// <summary>Raised when it crashes, after its disk was replaced. What it had in memory is gone.</summary>
+    public event Action? Crashed;
+
+    public string Name => name;
+
+    public bool IsNode => isNode;
+
+    /// <summary>The library tells a node from a database by its address.</summary>
+    public string Address { get; } = isNode ? $"http://{name}:7070" : $"{name}:5432/registers";
+
+    public StoreCosts Costs => costs;
+
+    public StoreDisk Disk { get; set; } = new();
+
+    /// <summary>Another one after each crash. No connection outlives it.</summary>
+    public Guid Opening { get; private set; } = world.Random.NextGuid();
+
+    /// <summary>True if this opening was admitted, and may answer batches.</summary>
+    public bool Serves { get; set; }
+
+    /// <summary>By how many seconds its answers are late.</summary>
+    public double AnswerDelay { get; set; }
+
+    /// <summary>The share of requests that the network loses, repeats, or delivers after their failure.</summary>
+    public double FaultRate { get; set; }
+
+    public bool IsDown => world.Now < _downUntil;
+
+    /// <summary>The disk does nothing for a while, as in a checkpoint.</summary>
+    public void Stall(double seconds) => _freeAt = Math.Max(_freeAt, world.Now) + seconds;
+
+    /// <param name="seconds">How long it is down.</param>
+    /// <param name="disk">What it finds when it starts again; null for its own disk.</param>
+    public void Crash(double seconds, StoreDisk? disk = null)
+    {
+        (_downUntil, _freeAt) = (Math.Max(_downUntil, world.Now + seconds), 0);
+        (Opening, Serves, Disk) = (world.Random.NextGuid(), false, disk ?? Disk);
+        Crashed?.Invoke();
+    }
+
+    /// <summary>Runs a request when it has had its turn at the disk.</summary>
+    public void Enqueue(Action request)
+    {
+        Stall(costs.Commit * (1 + (costs.Jitter * ((2 * world.Random.NextDouble()) - 1))));
+        world.After(_freeAt - world.Now, request);
+    }
+
+    /// <summary>Stores a decision of the shipped rules about a register.</summary>
+    public void Persist(RegisterKey key, AcceptorState state)
+    {
+        Disk = Disk.With(key, state);
+        RowChanged?.Invoke(key);
+    }
+
+    /// <summary>Answers a batch by the shipped rules.</summary>
+    public IReadOnlyList<AcceptorReply> Decide(IReadOnlyList<AcceptorCall> batch) => [.. batch.Select(call =>
+    {
+        var state = Disk.State.Of(row: null).For(call.Key, Disk.Rows.GetValueOrDefault(call.Key));
+        var (reply, persist) = Acceptor.Decide(state, call.Request);
+        if (persist is { } next)
+        {
+            Persist(call.Key, next);
+        }
+
+        world.Hash(call.Key, state.Promised.Counter);
+        if (world.Lines is not null)
+        {
+            var ballot = (call.Request as AcceptorRequest.Prepare)?.Ballot
+                ?? (call.Request as AcceptorRequest.Accept)?.Ballot;
+            var request = $"{call.Request.GetType().Name} {ballot} of {call.Key} in epoch {call.Request.Epoch}";
+            world.Note("note", $"{name}: {request} is {reply.GetType().Name}.", call.Key);
+        }
+
+        return reply;
+    })];
+
+    /// <summary>Adopts a configuration if it is newer. Returns the one before.</summary>
+    public Configuration? Adopt(Configuration configuration)
+    {
+        var (before, after) = (Disk.State, Disk.State.Adopt(configuration, name));
+        Disk = Disk with
+        {
+            Identity = Disk.Identity! with { Configuration = after.Configuration },
+            Floors = after.Floors,
+        };
+        return before.Configuration;
+    }
+
+    public AcceptorUnavailableException Refusal(string reason, Exception? cause = null) =>
+        new($"{name} refuses to serve: {reason}", mayHaveTakenEffect: false, cause);
+}
