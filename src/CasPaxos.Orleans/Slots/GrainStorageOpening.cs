@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using CasPaxos.Acceptors;
 using CasPaxos.Partitions;
 using CasPaxos.Registers.Acceptors;
@@ -43,7 +42,7 @@ internal sealed class GrainStorageOpening : IDisposable
         (_storage, _servers, _timeout) = (storage, servers, timeout);
         Marks = new MarkKeeper(
             storage.Incarnation,
-            ownOpening: Guid.NewGuid(),
+            ownOpening: Surroundings.NewGuid(),
             new GrainStorageMarks(storage, database),
             new WitnessCalls(storage.Incarnation, servers, timeout),
             StartStep);
@@ -86,7 +85,7 @@ internal sealed class GrainStorageOpening : IDisposable
     {
         // Other slots that hang must not make this one look silent.
         Task check = StartCheck();
-        await check.WaitAsync(_timeout / 2, deadline).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await check.WaitAsync(_timeout / 2, Surroundings.Clock, deadline).ConfigureAwait(Surroundings.AnyOutcome);
         check.Ignore();
         await Marks.ReadAsync(deadline);
         if (_waitAfterMove is { } wait)
@@ -128,7 +127,7 @@ internal sealed class GrainStorageOpening : IDisposable
         var own = Interlocked.Increment(ref _written);
         try
         {
-            await _turn.WaitAsync(deadline);
+            await Surroundings.EnterAsync(_turn, deadline);
         }
         catch (OperationCanceledException)
         {
@@ -183,9 +182,9 @@ internal sealed class GrainStorageOpening : IDisposable
 
     private sealed record Admitted(MarkAdmission Admission)
     {
-        private readonly long _made = Stopwatch.GetTimestamp();
+        private readonly long _made = Surroundings.Clock.GetTimestamp();
 
-        public TimeSpan Age => Stopwatch.GetElapsedTime(_made);
+        public TimeSpan Age => Surroundings.Clock.GetElapsedTime(_made);
     }
 
     /// <summary>The store for <see cref="SlotMarks"/>, which tells the slots that were away.</summary>

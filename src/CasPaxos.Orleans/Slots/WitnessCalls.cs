@@ -27,7 +27,7 @@ internal sealed class WitnessCalls(Guid incarnation, SlotServers servers, TimeSp
         Action<IReadOnlyList<OpeningMark>> heard,
         CancellationToken deadline)
     {
-        using var hurry = CancellationTokenSource.CreateLinkedTokenSource(deadline);
+        using var hurry = RunningTime.Limit(Timeout.InfiniteTimeSpan, deadline);
         var witnesses = servers.FindWitnesses(incarnation);
         var calls = witnesses.Select(one => CallAsync(one.Key, one.Value, mark, heard, hurry.Token)).ToList();
         HashSet<Guid> absent = [.. witnesses.Keys];
@@ -67,7 +67,7 @@ internal sealed class WitnessCalls(Guid incarnation, SlotServers servers, TimeSp
         try
         {
             var turn = _turns.GetOrAdd(other, static _ => new SemaphoreSlim(1));
-            await turn.WaitAsync(hurry);
+            await Surroundings.EnterAsync(turn, hurry);
             return await Detached.Start(() => HearAsync(witness, mark, heard, turn)).WaitAsync(hurry) ? other : null;
         }
         catch (OperationCanceledException)

@@ -19,6 +19,12 @@ internal sealed class Callers(Cluster cluster) : IClusterActor
     public RegisterKey[] Keys { get; } =
         [.. Enumerable.Range(0, cluster.Random.Between(2, 16)).Select(static i => new RegisterKey($"register/{i}"))];
 
+    /// <summary>The longest pause of a caller, in seconds.</summary>
+    public double PauseMax { get; init; } = 2;
+
+    /// <summary>False if the faults may leave no quorum.</summary>
+    public bool NeedsProgress { get; init; } = true;
+
     public override string ToString() => $"{_silos} silos, {Keys.Length} registers";
 
     public Task RunAsync() => Task.WhenAll(Enumerable.Range(0, _silos).Select(_ => cluster.KeepRunningAsync(
@@ -31,6 +37,11 @@ internal sealed class Callers(Cluster cluster) : IClusterActor
 
     public async Task JudgeAsync()
     {
+        if (!NeedsProgress)
+        {
+            return;
+        }
+
         await cluster.StartProcess("silo", CheckProgressAsync);
         foreach (var silo in _started.Where(static one => one.IsOpen))
         {
@@ -40,7 +51,7 @@ internal sealed class Callers(Cluster cluster) : IClusterActor
 
     private async Task CallAsync(ClusterProcess silo)
     {
-        var (seen, pause) = (new ETag[Keys.Length], _random.Pick(0.5, 2));
+        var (seen, pause) = (new ETag[Keys.Length], PauseMax / _random.Pick(1, 4));
         while (!cluster.IsCalm)
         {
             var number = (int)(Keys.Length * Math.Pow(_random.NextDouble(), 2));

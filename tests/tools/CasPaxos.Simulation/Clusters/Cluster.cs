@@ -1,4 +1,5 @@
 using CasPaxos.Registers;
+using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Simulation.Clients;
 
@@ -47,6 +48,12 @@ internal sealed class Cluster
     /// <summary>Makes the acceptors of all processes. A subclass can add further abilities of a store.</summary>
     public Func<SlotSeat, ModelAcceptor> NewAcceptor { get; set; } = static seat => new(seat);
 
+    /// <summary>Makes them instead if the replicas are in grain storage; otherwise null.</summary>
+    public Func<SlotSeat, IAcceptor>? NewStorageAcceptor { get; set; }
+
+    /// <summary>Initialises the stores; null for a plain init without faults.</summary>
+    public Func<Task>? InitializeAsync { get; set; }
+
     /// <summary>The processes that are alive.</summary>
     public List<ClusterProcess> Processes =>
         [.. _processes.Select(static one => one.Process).Where(static one => !one.Process.IsDead)];
@@ -58,13 +65,13 @@ internal sealed class Cluster
     public Configuration Newest => _newest = Servers.Select(static server => server.Disk.Identity?.Configuration)
         .Prepend(_newest).OfType<Configuration>().MaxBy(static configuration => configuration.Epoch)!;
 
-    /// <summary>The slots of <see cref="Newest"/> whose data is lost or old.</summary>
+    /// <summary>The slots of <see cref="Newest"/> whose data is lost, old, or not confirmed yet.</summary>
     public SlotSet Lost => SlotSet.Of(Newest.All.ToList().Where(slot =>
-        ServerOf(slot).Disk is not { IsOld: false, Identity: { Displaced: null } identity }
+        ServerOf(slot).Disk is not { IsOld: false, IsCopy: false, Identity: { Displaced: null } identity }
         || identity.Incarnation != Newest.Incarnations[slot]));
 
     /// <summary>Returns the server at the address of a slot of <see cref="Newest"/>.</summary>
-    public ModelServer ServerOf(int slot) => Servers.Single(server => server.Address == Newest.Members[slot].Address);
+    public ModelServer ServerOf(int slot) => Servers.Single(server => server.IsAt(Newest.Members[slot].Address));
 
     public ModelServer AddServer()
     {
@@ -80,10 +87,13 @@ internal sealed class Cluster
     public List<ModelServer> DrawListed()
     {
         var members = Newest.All.ToList().ConvertAll(ServerOf);
-        return Random.Pick(members, members, _first, [Random.Pick<ModelServer>([.. members])]);
+        var intact = Newest.All.Except(Lost).ToList().ConvertAll(ServerOf);
+
+        // A process that knows only former members cannot find the cluster (limit 30).
+        return Random.Pick(members, members, [.. _first.Union(members)], [Random.Pick<ModelServer>([.. intact])]);
     }
 
-    /// <summary>Starts a process, which opens the cluster and then does its work. Faults may pause or kill it.</summary>
+    /// <summary>Starts a process, which opens the cluster and then works. Faults may pause or kill it.</summary>
     /// <param name="role">Begins its name.</param>
     /// <param name="work">Runs on the process. An exception is a violation.</param>
     /// <returns>True when the work has ended, and the process is still open. False if it was killed before.</returns>
@@ -110,8 +120,12 @@ internal sealed class Cluster
         }
     }
 
+    /// <summary>Ends the time of the faults early.</summary>
+    public void Calm() => _calmFrom = World.Now;
+
     public void Kill(ClusterProcess process)
     {
+        World.Note("fault", $"{process.Name} ends.");
         process.Process.IsDead = true;
         _processes.Find(one => one.Process == process).Killed();
     }
@@ -120,8 +134,8 @@ internal sealed class Cluster
     public async Task RunAsync(IReadOnlyList<IClusterActor> actors)
     {
         var init = new ClusterProcess(this, "init");
-        await ClusterSlots.InitializeAsync(
-            [.. _first.Select(init.StoreOf)], new(null, null, Resume: false, AllowSharedServer: false), default);
+        await (InitializeAsync?.Invoke() ?? ClusterSlots.InitializeAsync(
+            [.. _first.Select(init.StoreOf)], new(null, null, Resume: false, AllowSharedServer: false), default));
         _calmFrom = World.Now + FaultSeconds;
         await Task.WhenAll(actors.Select(static actor => actor.RunAsync()));
         foreach (var actor in actors)

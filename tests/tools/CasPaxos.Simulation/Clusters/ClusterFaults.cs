@@ -1,5 +1,3 @@
-using CasPaxos.Acceptors;
-
 namespace CasPaxos.Simulation.Clusters;
 
 /// <summary>Disturbs the network, the servers and the processes. Only a minority of the stores loses data.</summary>
@@ -8,10 +6,15 @@ internal sealed class ClusterFaults(Cluster cluster) : IClusterActor
     private readonly SimulationRandom _random = cluster.Random;
     private readonly double _rate = cluster.Random.Pick(0, 0, 0.02, 0.1);
     private readonly int _count = cluster.Random.Between(0, 12);
-    private readonly List<(ModelServer Server, StoreDisk Disk)> _copies = [];
 
     /// <summary>False if no store may lose its disk, or return from an old copy.</summary>
     public bool LosesData { get; init; } = true;
+
+    /// <summary>The most stores that are lost at a time. One, if a change may make the cluster smaller.</summary>
+    public int LostMax { get; init; } = int.MaxValue;
+
+    /// <summary>True if servers become unfit, and their answers about marks unreadable.</summary>
+    public bool TroublesWitnesses { get; init; }
 
     public override string ToString() => $"{_count} faults, {_rate} of the messages fail";
 
@@ -25,7 +28,6 @@ internal sealed class ClusterFaults(Cluster cluster) : IClusterActor
         while (!cluster.IsCalm)
         {
             cluster.Servers.ForEach(server => server.FaultRate = _rate);
-            _copies.AddRange(cluster.Servers.Select(static server => (server, server.Disk)));
             await cluster.World.SleepAsync(1);
         }
 
@@ -38,7 +40,7 @@ internal sealed class ClusterFaults(Cluster cluster) : IClusterActor
         var slot = _random.Pick<int>([.. cluster.Newest.All.ToList()]);
         var (server, seconds) = (cluster.ServerOf(slot), Cluster.FaultMax * Math.Pow(_random.NextDouble(), 2));
         var victim = cluster.Processes is [_, ..] alive ? _random.Pick<ClusterProcess>([.. alive]) : null;
-        (string Text, Action Cause) fault = _random.Next(10) switch
+        (string Text, Action Cause) fault = _random.Next(12) switch
         {
             0 => ($"The disk of {server.Name} stalls for {seconds / 2:0.##} s", () => server.Stall(seconds / 2)),
             1 => ($"{server.Name} answers {seconds / 6:0.##} s late", () => server.AnswerDelay = seconds / 6),
@@ -46,26 +48,44 @@ internal sealed class ClusterFaults(Cluster cluster) : IClusterActor
                 ($"{victim.Name} pauses for {seconds:0.##} s", () => victim.Process.Pause(seconds)),
             3 or 4 when victim is not null => ($"{victim.Name} is killed", () => cluster.Kill(victim)),
             5 when MayLose(slot) => ($"{server.Name} loses its disk", () => server.Crash(seconds, new())),
-            6 or 7 when MayLose(slot) && DrawOldCopy(slot) is { } copy =>
-                ($"{server.Name} returns from an old copy", () => server.Crash(seconds, copy)),
+            6 or 7 or 8 when MayLose(slot) => DrawReturn(server, seconds / 3),
             _ => ($"{server.Name} is down for {seconds:0.##} s", () => server.Crash(seconds)),
         };
         cluster.World.Note("fault", $"{fault.Text}.");
         fault.Cause();
+        if (TroublesWitnesses && server.IsDown)
+        {
+            cluster.Servers.ForEach(TroubleWitness);
+        }
     }
 
-    private bool MayLose(int slot) =>
-        LosesData && cluster.Newest.IsReadQuorum(cluster.Newest.All.Except(cluster.Lost.With(slot)));
-
-    /// <summary>Returns a copy that every other member can expose; null if there is none.</summary>
-    private StoreDisk? DrawOldCopy(int slot)
+    /// <summary>A start is the moment at which the witnesses matter.</summary>
+    private void TroubleWitness(ModelServer witness)
     {
-        var (server, own) = (cluster.ServerOf(slot), cluster.Newest.Incarnations[slot]);
-        var others = cluster.Newest.All.Except(cluster.Lost.With(slot)).ToList().ConvertAll(cluster.ServerOf);
-        var exposed = _copies.FindAll(copy => copy.Server == server && others.TrueForAll(
-            other => Openings.FindForgotten(copy.Disk.Marks, other.Disk.HeardOf(own)) is not null));
-        return exposed.Count == 0 || cluster.Lost.Contains(slot)
-            ? null
-            : exposed[_random.Next(exposed.Count)].Disk with { IsOld = true, IsCopy = cluster.HasNodes };
+        var seconds = Cluster.FaultMax * _random.NextDouble();
+        (string Text, Action Cause) fault = _random.Next(8) switch
+        {
+            0 or 1 => ("is unfit", () => witness.Unfit.For(seconds)),
+            2 => ("gives unreadable marks", () => witness.Unreadable.For(seconds)),
+            3 => ("is down", () => witness.Crash(seconds / 2)),
+            _ => ("stays as it is", static () => { }),
+        };
+        cluster.World.Note("fault", $"{witness.Name} {fault.Text}.");
+        fault.Cause();
+    }
+
+    private bool MayLose(int slot) => LosesData && !cluster.Lost.Contains(slot) && cluster.Lost.Count < LostMax
+        && cluster.Newest.IsReadQuorum(cluster.Newest.All.Except(cluster.Lost.With(slot)));
+
+    /// <summary>The server starts from a snapshot of its machine, from copied files, or as a promoted standby.</summary>
+    private (string Text, Action Cause) DrawReturn(ModelServer server, double seconds)
+    {
+        var age = _random.Pick(0, 1, 3, 10) * _random.NextDouble();
+        var past = server.DiskAt(cluster.World.Now - age);
+        var copy = past with { IsOld = past.IsOld || !ReferenceEquals(past, server.Disk) };
+        var (kind, disk) = _random.Chance(0.5) || copy.Identity is null ? ("a snapshot", copy)
+            : server.IsNode ? ("copied files", copy with { IsCopy = true })
+            : ("a standby", copy.Promoted());
+        return ($"{server.Name} returns from {kind} of {age:0.##} s ago", () => server.Crash(seconds, disk));
     }
 }

@@ -28,10 +28,11 @@ internal sealed class ClusterProcess(Cluster cluster, string name)
 
     /// <summary>Returns the store at an address, over this process's network.</summary>
     public ISlotStore? Find(IReadOnlyList<ISlotStore> given, string address, int slot) =>
-        cluster.Servers.Find(server => server.Address == address) is { } found ? StoreOf(found, slot) : null;
+        cluster.Servers.Find(server => server.IsAt(address)) is { } found
+            ? new ModelSlotStore(cluster, new(cluster.World, name, found), slot, address)
+            : null;
 
-    public ISlotStore StoreOf(ModelServer server, int slot) =>
-        new ModelSlotStore(cluster, new(cluster.World, name, server), slot);
+    public ISlotStore StoreOf(ModelServer server, int slot) => Find([], server.Address, slot)!;
 
     /// <summary>Tries until a quorum answers. Call it on <see cref="Process"/>.</summary>
     public async Task OpenAsync()
@@ -55,6 +56,8 @@ internal sealed class ClusterProcess(Cluster cluster, string name)
     {
         _following?.Dispose();
         _following = null;
+        await Task.WhenAll(Opened.Open(Registers.Configuration).Select(static slot => slot?.Acceptor)
+            .OfType<ModelAcceptor>().Select(static acceptor => acceptor.SettleAsync()));
         Opened.Dispose();
         await Client.CheckLeftoversAsync();
         Process.IsDead = true;

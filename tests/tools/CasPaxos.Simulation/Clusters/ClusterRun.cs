@@ -12,7 +12,7 @@ internal static class ClusterRun
 
     private static readonly (string Name, Func<ClientWorld, (Cluster, IClusterActor[])> Draw)[] Workloads =
     [
-        ("Stores", DrawStores),
+        ("Stores", DrawStores), ("Members", DrawMembers), ("Marks", DrawMarks), ("Storage", DrawStorage),
     ];
 
     public static string WorkloadOf(long seed) => Workloads[NumberOf(seed)].Name;
@@ -40,5 +40,30 @@ internal static class ClusterRun
     {
         var cluster = new Cluster(world, world.Random.Pick(3, 3, 4, 5), hasNodes: world.Random.Chance(0.5));
         return (cluster, [new ClusterFaults(cluster), new Callers(cluster)]);
+    }
+
+    private static (Cluster, IClusterActor[]) DrawMembers(ClientWorld world)
+    {
+        var cluster = new Cluster(world, world.Random.Pick(3, 3, 4, 5), hasNodes: world.Random.Chance(0.6));
+        var operators = new Operators(cluster, count: world.Random.Between(1, 2));
+        var faults = new ClusterFaults(cluster) { LostMax = 1 };
+        return (cluster, [faults, operators, new RollCalls(cluster, operators), new Callers(cluster)]);
+    }
+
+    private static (Cluster, IClusterActor[]) DrawMarks(ClientWorld world)
+    {
+        var weights = world.Random.Pick<int[]?>(null, null, null, [2, 2, 1], [2, 1, 2, 1, 1]);
+        var cluster = new Cluster(world, weights?.Length ?? world.Random.Pick(3, 3, 3, 5), world.Random.Chance(0.4));
+        cluster.InitializeAsync = new Founders(cluster, weights).RunAsync;
+        var operators = new Operators(cluster, count: world.Random.Between(0, 1)) { OnlyRepair = true };
+        var faults = new ClusterFaults(cluster) { TroublesWitnesses = true };
+        return (cluster, [faults, new Callers(cluster), operators, new MarkDrills(cluster)]);
+    }
+
+    private static (Cluster, IClusterActor[]) DrawStorage(ClientWorld world)
+    {
+        var cluster = new Cluster(world, members: 3, hasNodes: false);
+        var failovers = new Failovers(cluster);
+        return (cluster, [new Callers(cluster) { PauseMax = 0.6, NeedsProgress = !failovers.MayEndQuorum }, failovers]);
     }
 }

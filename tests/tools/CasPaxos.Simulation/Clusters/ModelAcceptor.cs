@@ -24,6 +24,9 @@ internal sealed record SlotSeat(
             ? throw Server.Refusal(problem)
             : Server.Disk;
     }
+
+    /// <summary>Does the same for anything but a witness. An unfit server refuses that.</summary>
+    public StoreDisk Use() => Server.Unfit.IsOn ? throw Server.Refusal("it is read-only.") : Identify();
 }
 
 /// <summary>
@@ -33,6 +36,9 @@ internal sealed record SlotSeat(
 internal class ModelAcceptor : IAcceptor, ISlotWitness, IDisposable
 {
     private static readonly TimeSpan WitnessPatience = TimeSpan.FromSeconds(2.5);
+
+    /// <summary>Set in the flow of an admission, and not in that which carries marks.</summary>
+    private readonly AsyncLocal<Hearing?> _hearing = new();
 
     private readonly SlotMarks _marks;
     private Task? _admission;
@@ -44,7 +50,9 @@ internal class ModelAcceptor : IAcceptor, ISlotWitness, IDisposable
         Seat = seat;
         _marks = new(
             seat.Incarnation,
-            () => seat.Servers.FindWitnesses(seat.Incarnation),
+            () => seat.Servers.FindWitnesses(seat.Incarnation) is var all && _hearing.Value is { } hearing
+                ? hearing.Watch(all)
+                : all,
             async use => await use(new ModelMarks(seat, await AdmitAsync())),
             WitnessPatience)
         {
@@ -91,7 +99,14 @@ internal class ModelAcceptor : IAcceptor, ISlotWitness, IDisposable
         {
             var disk = Seat.Identify(mayBePromoted: true);
             var known = disk.PutBack is { } reason ? throw Server.Refusal(reason) : disk.HeardOf(other);
-            if (mark is { } told)
+            if (Server.Unfit.IsOn || Server.Unreadable.IsOn)
+            {
+                throw Server.Unfit.IsOn
+                    ? Server.Refusal("it is read-only.", new UnfitWitnessException(known))
+                    : Server.Refusal("its answer cannot be read.", new InvalidCastException());
+            }
+
+            if (mark is { } told && Openings.FindForgotten(known, [told]) is not null)
             {
                 Server.Disk = disk with { Heard = disk.Heard.SetItem(other, Openings.Hear(known, told)) };
             }
@@ -125,10 +140,13 @@ internal class ModelAcceptor : IAcceptor, ISlotWitness, IDisposable
             }
         }
 
-        T Serve() => Seat.Identify().PutBack is null && Server.Serves && Server.Opening == opening
+        T Serve() => Seat.Use().PutBack is null && Server.Serves && Server.Opening == opening
             ? request()
             : throw Server.Refusal("its server or its data have changed.");
     }
+
+    /// <inheritdoc cref="SlotMarks.SettleAsync"/>
+    public Task SettleAsync() => _marks.SettleAsync();
 
     public virtual void Dispose()
     {
@@ -154,12 +172,14 @@ internal class ModelAcceptor : IAcceptor, ISlotWitness, IDisposable
     private async Task ConnectAsync()
     {
         var (opening, stored) = await Seat.Link.CallAsync(
-            "Connect", () => (Server.Opening, Seat.Identify().Identity!.Configuration));
+            "Connect", () => (Server.Opening, Seat.Use().Identity!.Configuration));
 
         // Its own configuration may name witnesses that have left.
-        var known = Seat.Servers.Configuration;
-        var problem = Seat.Servers.FindTwin(Seat.Slot, Server.Name) ?? await _marks.AdmitAsync(
-            new ModelMarks(Seat, opening), stored?.Epoch > known?.Epoch ? stored : known ?? stored);
+        var known = Seat.Servers.Configuration!;
+        var newest = stored?.Epoch > known.Epoch ? stored : known;
+        _hearing.Value = new(Seat.Cluster.World, Seat.Incarnation, newest);
+        var problem = Seat.Servers.FindTwin(Seat.Slot, Server.Name)
+            ?? await _marks.AdmitAsync(new ModelMarks(Seat, opening, _hearing.Value), newest);
         _admitted = problem is null ? opening : throw Server.Refusal(problem);
     }
 }

@@ -4,7 +4,10 @@ using CasPaxos.Registers.Slots;
 namespace CasPaxos.Simulation.Clusters;
 
 /// <summary>The marks of a store, over a connection to one opening of its server.</summary>
-internal sealed class ModelMarks(SlotSeat seat, Guid opening) : IMarkedStore
+/// <param name="seat">The store.</param>
+/// <param name="opening">The opening.</param>
+/// <param name="hearing">Null outside of an admission.</param>
+internal sealed class ModelMarks(SlotSeat seat, Guid opening, Hearing? hearing = null) : IMarkedStore
 {
     private ModelServer Server => seat.Server;
 
@@ -21,9 +24,16 @@ internal sealed class ModelMarks(SlotSeat seat, Guid opening) : IMarkedStore
     {
         if (disk.PutBack is null && !Server.Serves)
         {
-            if (disk.IsOld)
+            if (hearing!.FindObjection(disk) is { } objection)
             {
-                seat.Cluster.World.Violate($"{Server.Name} serves from an old copy");
+                seat.Cluster.World.Violate($"{Server.Name} serves, although {objection}");
+            }
+
+            // The design lets this copy serve (limit 26). The checker could not tell its harm from a fault.
+            if (disk.IsOld && !Server.MayServeOld)
+            {
+                Server.Crash(0, new());
+                throw Server.Refusal("it has lost its disk.");
             }
 
             (Server.Serves, Server.Disk) = (true, disk with { IsCopy = false });
@@ -44,7 +54,8 @@ internal sealed class ModelMarks(SlotSeat seat, Guid opening) : IMarkedStore
     });
 
     public Task<OpeningMark> RaiseAsync() => CallAsync(
-        "Raise mark", _ => Server.Serves ? Raise() : throw Server.Refusal("it does not serve."));
+        "Raise mark",
+        _ => Server.Serves && !Server.MarksFail.IsOn ? Raise() : throw Server.Refusal("it has failed."));
 
     private OpeningMark Raise()
     {
@@ -55,5 +66,5 @@ internal sealed class ModelMarks(SlotSeat seat, Guid opening) : IMarkedStore
     }
 
     private Task<T> CallAsync<T>(string what, Func<StoreDisk, T> request) => seat.Link.CallAsync(
-        what, () => Server.Opening == opening ? request(seat.Identify()) : throw Server.Refusal("it has restarted."));
+        what, () => Server.Opening == opening ? request(seat.Use()) : throw Server.Refusal("it has restarted."));
 }

@@ -26,7 +26,32 @@ internal sealed class ModelServer(ClientWorld world, string name, bool isNode, S
 
     public StoreCosts Costs => costs;
 
-    public StoreDisk Disk { get; set; } = new();
+    /// <summary>It can be reached here too, so that an operator can record a move.</summary>
+    public string OtherAddress => Address.Replace(name, $"{name}.moved", StringComparison.Ordinal);
+
+    /// <summary>Changes when another machine takes the address over.</summary>
+    public string Machine { get; set; } = "the primary";
+
+    /// <summary>All that its disk has held, with the times.</summary>
+    public List<(double Since, StoreDisk Disk)> History { get; } = [(0, new())];
+
+    public StoreDisk Disk
+    {
+        get => History[^1].Disk;
+        set => History.Add((world.Now, value));
+    }
+
+    /// <summary>It is read-only, or has an unsafe setting.</summary>
+    public Spell Unfit { get; } = new(world);
+
+    /// <summary>The drivers cannot read its answers about the marks of others.</summary>
+    public Spell Unreadable { get; } = new(world);
+
+    /// <summary>It answers batches, but cannot raise its mark.</summary>
+    public Spell MarksFail { get; } = new(world);
+
+    /// <summary>False to wipe an old copy that no witness has exposed, in place of letting it serve.</summary>
+    public bool MayServeOld { get; set; }
 
     /// <summary>Another one after each crash. No connection outlives it.</summary>
     public Guid Opening { get; private set; } = world.Random.NextGuid();
@@ -41,6 +66,10 @@ internal sealed class ModelServer(ClientWorld world, string name, bool isNode, S
     public double FaultRate { get; set; }
 
     public bool IsDown => world.Now < _downUntil;
+
+    public bool IsAt(string? address) => address == Address || address == OtherAddress;
+
+    public StoreDisk DiskAt(double time) => History.FindLast(past => past.Since <= Math.Max(0, time)).Disk;
 
     /// <summary>The disk does nothing for a while, as in a checkpoint.</summary>
     public void Stall(double seconds) => _freeAt = Math.Max(_freeAt, world.Now) + seconds;
@@ -94,11 +123,12 @@ internal sealed class ModelServer(ClientWorld world, string name, bool isNode, S
     public Configuration? Adopt(Configuration configuration)
     {
         var (before, after) = (Disk.State, Disk.State.Adopt(configuration, name));
-        Disk = Disk with
+        if (after != before)
         {
-            Identity = Disk.Identity! with { Configuration = after.Configuration },
-            Floors = after.Floors,
-        };
+            world.Note("note", $"{name} adopts epoch {configuration.Epoch}.");
+            Disk = Disk with { Identity = Disk.Identity! with { Configuration = configuration }, Floors = after.Floors };
+        }
+
         return before.Configuration;
     }
 

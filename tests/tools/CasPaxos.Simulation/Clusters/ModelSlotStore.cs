@@ -4,9 +4,13 @@ using CasPaxos.Registers.Slots;
 namespace CasPaxos.Simulation.Clusters;
 
 /// <summary>A modelled server, as the shipped code of one process initialises, opens and refills it.</summary>
-internal sealed class ModelSlotStore(Cluster cluster, ServerLink link, int number) : IRefillableStore
+internal sealed class ModelSlotStore(Cluster cluster, ServerLink link, int number, string address) : IRefillableStore
 {
-    public string Address => Server.Address;
+    private const string Unfit = "it is read-only.";
+
+    private bool _wasUnfit;
+
+    public string Address => address;
 
     public Guid? Incarnation => null;
 
@@ -17,10 +21,13 @@ internal sealed class ModelSlotStore(Cluster cluster, ServerLink link, int numbe
         var facts = new SlotFacts(number, $"Replica {number} at {Address}") { HowToClear = "wipe it" };
         try
         {
-            return await link.CallAsync("Probe", () => Describe(facts), cancellationToken);
+            facts = await link.CallAsync("Probe", () => Describe(facts), cancellationToken);
+            _wasUnfit = facts.ServerProblem is not null;
+            return facts;
         }
         catch (AcceptorUnavailableException failure)
         {
+            _wasUnfit = false;
             return facts with { Problem = $"{facts.Place}: {failure.Message}" };
         }
     }
@@ -44,6 +51,11 @@ internal sealed class ModelSlotStore(Cluster cluster, ServerLink link, int numbe
         disk =>
         {
             RequireIncarnation(former);
+            if (disk is { PutBack: null, Identity.Displaced: null } && cluster.Newest.FindSlot(former) is not null)
+            {
+                cluster.World.Violate($"a refill empties {Server.Name}, which is a member and can serve");
+            }
+
             Server.Serves = false;
             return new() { Identity = identity };
         },
@@ -64,13 +76,23 @@ internal sealed class ModelSlotStore(Cluster cluster, ServerLink link, int numbe
 
     public OpenedSlot Open(Configuration configuration, int slot, SlotServers servers)
     {
-        var acceptor = cluster.NewAcceptor(new(cluster, link, configuration, slot, servers));
-        return new(acceptor, configuration.Incarnations[slot], CanList: true, acceptor.StatusAsync);
+        var seat = new SlotSeat(cluster, link, configuration, slot, servers);
+        if (cluster.NewStorageAcceptor is { } inStorage)
+        {
+            return new(inStorage(seat), seat.Incarnation, CanList: false, _ => Task.FromResult(new SlotStatus(null)));
+        }
+
+        var acceptor = cluster.NewAcceptor(seat);
+        return new(acceptor, seat.Incarnation, CanList: true, acceptor.StatusAsync);
     }
 
+    /// <summary>The probe of a grain storage reads no marks, and does not try to write.</summary>
     private SlotFacts Describe(SlotFacts facts) => facts with
     {
-        Problem = Server.Disk.PutBack is { } problem ? $"{facts.Place}: {problem}" : null,
+        Problem = cluster.NewStorageAcceptor is null && (Server.Unfit.IsOn ? Unfit : Server.Disk.PutBack) is { } problem
+            ? $"{facts.Place}: {problem}"
+            : null,
+        ServerProblem = Server.Unfit.IsOn ? Unfit : null,
         Server = Server.Name,
         Store = Server.Name,
         Identity = Server.Disk.Identity,
@@ -85,6 +107,17 @@ internal sealed class ModelSlotStore(Cluster cluster, ServerLink link, int numbe
         }
     }
 
-    private Task<StoreDisk> WriteAsync(string what, Func<StoreDisk, StoreDisk> change, CancellationToken stop) =>
-        link.CallAsync(what, () => Server.Disk = change(Server.Disk), stop);
+    private Task<StoreDisk> WriteAsync(string what, Func<StoreDisk, StoreDisk> change, CancellationToken stop)
+    {
+        // An administrator's login can write to a read-only server, which would ruin a standby.
+        if (_wasUnfit && what != "Drop")
+        {
+            cluster.World.Violate($"a command sends '{what}' to {Server.Name}, although it has found it unfit");
+        }
+
+        return link.CallAsync(
+            what,
+            () => Server.Disk = Server.Unfit.IsOn ? throw new ClusterException(Unfit) : change(Server.Disk),
+            stop);
+    }
 }

@@ -21,6 +21,8 @@ internal sealed class ServerLink(ClientWorld world, string process, ModelServer 
         AnswerLost,
     }
 
+    public string Process => process;
+
     public ModelServer Server => server;
 
     private double OneWay => server.Costs.Trip * (0.4 + (0.2 * world.Random.NextDouble()));

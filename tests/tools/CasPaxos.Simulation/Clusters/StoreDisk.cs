@@ -30,6 +30,9 @@ internal sealed record StoreDisk
     /// <summary>True if the store can see that its files were copied, until it has served.</summary>
     public bool IsCopy { get; init; }
 
+    /// <summary>In grain storage: the <see cref="ModelServer.Machine"/> on which it has last served.</summary>
+    public string? RecordedMachine { get; init; }
+
     /// <summary>True if it has lost promises or values. Only judges may look at this.</summary>
     public bool IsOld { get; init; }
 
@@ -39,6 +42,12 @@ internal sealed record StoreDisk
     public long Epoch => Identity?.Configuration?.Epoch ?? 0;
 
     public IReadOnlyList<OpeningMark> HeardOf(Guid other) => Heard.GetValueOrDefault(other, []);
+
+    /// <summary>Returns the same data on a standby that was promoted.</summary>
+    public StoreDisk Promoted() => this with
+    {
+        Identity = Identity! with { Displaced = "server", IsPromoted = true, HowToRefill = "Refill it." },
+    };
 
     /// <summary>Returns the disk with a decision of the shipped rules about a register.</summary>
     public StoreDisk With(RegisterKey key, AcceptorState state) => this with
