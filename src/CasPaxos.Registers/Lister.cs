@@ -226,7 +226,7 @@ internal sealed class Lister(RegisterClient client)
         var answered = default(SlotSet);
         var failures = new List<Exception>();
         var isHurried = false;
-        await foreach (var scan in Task.WhenEach(scans).WithCancellation(CancellationToken.None))
+        await foreach (var scan in Surroundings.WhenEach(scans).WithCancellation(CancellationToken.None))
         {
             var slot = queues[Array.IndexOf(scans, scan)].Slot;
             awaited = awaited.Except(default(SlotSet).With(slot));
@@ -244,7 +244,7 @@ internal sealed class Lister(RegisterClient client)
             {
                 if (awaited == default)
                 {
-                    await cancellation.CancelAsync(); // The other pages are not needed.
+                    await Surroundings.CancelAsync(cancellation); // The other pages are not needed.
                     return scope.Combine(answered, pages);
                 }
 

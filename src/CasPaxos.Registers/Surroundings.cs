@@ -50,6 +50,22 @@ internal static class Surroundings
     public static Task EnterAsync(SemaphoreSlim semaphore, CancellationToken cancellationToken) => semaphore.WaitAsync(
         Simulated is null || cancellationToken.IsCancellationRequested ? cancellationToken : CancellationToken.None);
 
+    /// <summary>In place of <c>Task.WhenEach</c>, which goes on in the thread pool.</summary>
+    public static IAsyncEnumerable<Task<T>> WhenEach<T>(Task<T>[] tasks)
+    {
+        return Simulated is null ? Task.WhenEach(tasks) : OnThisSchedulerAsync([.. tasks]);
+
+        static async IAsyncEnumerable<Task<T>> OnThisSchedulerAsync(List<Task<T>> left)
+        {
+            while (left.Count > 0)
+            {
+                var done = await Task.WhenAny(left);
+                left.Remove(done);
+                yield return done;
+            }
+        }
+    }
+
     /// <summary>Runs an item behind the work that already waits, without any context.</summary>
     public static void Queue(IThreadPoolWorkItem item)
     {
