@@ -233,7 +233,7 @@ internal sealed class Cut : IAsyncDisposable
     {
         if (Interlocked.Exchange(ref _wasRead, 0) == 1)
         {
-            _ = Detached.Run(() => RenewAsync(CancellationToken.None));
+            _ = Detached.Start(() => RenewAsync(CancellationToken.None));
         }
     }
 
