@@ -26,6 +26,7 @@ internal abstract class HostedRegisters : IRegisterClient, IHasParts, IHasEnviro
             var client = new RegisterClient(
                 host.View.Configuration, shards, Connect, ShardOf, options.Catalog(), limits);
             host.Logger.LogAlarmsOf(client);
+            host.Logger.LogBrokenInvariants(Time, host.Closed);
             Created(client);
             return client;
         });

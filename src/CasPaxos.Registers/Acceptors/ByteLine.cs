@@ -65,7 +65,7 @@ internal sealed class ByteLine(long most, TimeSpan? lateAfter = null)
     /// <summary>Call it once for all that was taken.</summary>
     public void Release(long bytes)
     {
-        Interlocked.Add(ref _held, -bytes);
+        Invariant.Holds(Interlocked.Add(ref _held, -bytes) >= 0, "a call gives back only the memory that it has got");
         if (Volatile.Read(ref _waiting) > 0)
         {
             lock (_gate)

@@ -193,6 +193,7 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
         // A member that joins had to stand still, but is not read.
         var sources =
             attempt.Counted.Intersect(SlotSet.UnionOf(configuration.Views.Select(view => view.Halves[0].Slots)));
+        Invariant.Require(CutPage.Suffices(configuration, sources), "the snapshots of a cut show every register");
         counted.AddRange(ready.Where(slot => sources.Contains(slot.Slot)));
         return moment;
     }

@@ -152,6 +152,7 @@ internal sealed class Admission
                 }
 
                 _limit.Ended(place.Since, _inside--);
+                Invariant.Holds(_inside >= 0 && _insideBytes >= 0, "an attempt gives back only what it has got");
                 LetInWaiting();
             }
         }

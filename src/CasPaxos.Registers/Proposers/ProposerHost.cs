@@ -226,6 +226,8 @@ internal sealed class ProposerHost : IReplyTarget, IAdmissionTarget, IThreadPool
                     _isAdmitted = false;
                     CarryOut(Admit());
                 }
+
+                Invariant.Require(_calls.IsEmpty || !_proposer.IsIdle, "an idle proposer has answered all calls");
             }
 #pragma warning disable CA1031 // A defect in this library. Callers must get the exception, and not wait forever.
             catch (Exception exception)

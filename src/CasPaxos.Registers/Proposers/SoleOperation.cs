@@ -57,6 +57,10 @@ internal sealed class SoleOperation(RegisterKey key, Proposer proposer, Shard sh
                 }
             }
         }
+        catch (InvariantException broken)
+        {
+            return OpenCalls.OutcomeAfter(broken, operation);
+        }
         finally
         {
             timers.ForEach(static timer => timer.Dispose());

@@ -53,7 +53,16 @@ internal sealed class TaskHost : IReplyTarget, IDisposable
         IReadOnlyList<Effect> effects;
         lock (_gate)
         {
-            effects = message(_task);
+            try
+            {
+                effects = _end.Task.IsFaulted ? [] : message(_task);
+            }
+            catch (InvariantException broken)
+            {
+                _end.TrySetException(broken); // This thread may be that of a timer, or of a lane with other callers.
+                return;
+            }
+
             foreach (var set in effects.OfType<Effect.SetTimer>())
             {
                 _armed = set.Timer;

@@ -38,11 +38,11 @@ public static class Acceptor
         if (state.IsForeign)
         {
             return request is AcceptorRequest.Erase
-                ? Drop(state)
+                ? AcceptorInvariants.Check(state, request, Drop(state))
                 : new(new AcceptorReply.Denied($"The register belongs to another shard in epoch {state.Epoch}."));
         }
 
-        return request switch
+        var decision = request switch
         {
             AcceptorRequest.Prepare prepare => Prepare(state, prepare),
             AcceptorRequest.Accept accept => Accept(state, accept),
@@ -50,6 +50,7 @@ public static class Acceptor
             AcceptorRequest.Erase erase => Erase(state, erase),
             _ => throw new System.Diagnostics.UnreachableException(),
         };
+        return AcceptorInvariants.Check(state, request, decision);
     }
 
     /// <summary>

@@ -75,7 +75,10 @@ public sealed class Eraser : RegisterTask
             case AcceptorRequest.Prepare:
                 Prepared(Promises.Highest);
                 break;
-            case AcceptorRequest.Accept:
+            case AcceptorRequest.Accept accept:
+                Invariant.Require(
+                    accept.Ballot == Ballot && RecordCodec.IsTombstone(accept.Value.Span),
+                    "only a tombstone is erased");
                 Ask(new AcceptorRequest.Erase(Configuration.Epoch, Ballot, _version));
                 break;
             default:

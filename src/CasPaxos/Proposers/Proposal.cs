@@ -99,6 +99,9 @@ internal sealed class Proposal
             Math.Max(recentIdsMin, contestedIds),
             proposal._reach,
             keepsFewIds);
+        Invariant.Require(
+            proposal.Record.Version - current.Version == proposal._applied.Count,
+            "each change raises the version by one");
         return proposal;
     }
 

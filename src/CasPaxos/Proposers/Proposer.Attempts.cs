@@ -118,6 +118,7 @@ public sealed partial class Proposer
 
     private void BeginAccept(Configuration configuration, Ballot ballot, Proposal proposal)
     {
+        ProposerInvariants.BeforeAccept(_phase, _prepared, configuration, ballot, _counter);
         Statistics.AcceptRounds++;
         _prepared = null; // The ballot is used once, whatever the result (rule 9).
         var next = _counter == Ballot.CounterMax ? Ballot.Zero : NextBallot();
@@ -348,6 +349,7 @@ public sealed partial class Proposer
     /// <summary>The record of the proposal is chosen, so its answers are valid.</summary>
     private void End(Proposal proposal)
     {
+        ProposerInvariants.BeforeAnswers(_phase, proposal);
         EndAttempt();
         _backoff.Reset();
         LastChosen = _prepared?.Record.Position == proposal.Record.Position ? _prepared.Record : proposal.Record;

@@ -302,6 +302,7 @@ public sealed partial class Proposer
 
     private List<Effect> TakeEffects()
     {
+        ProposerInvariants.AfterMessage(_phase, _admissionState, _waiting.Count, _backingOff);
         var effects = _effects;
         _effects = [];
         return effects;

@@ -126,6 +126,9 @@ public abstract class RegisterTask
     /// <summary>Sends a value that is in no message yet to all acceptors, with the prepared ballot.</summary>
     private protected void AskToAccept(byte[] value)
     {
+        Invariant.Require(
+            !IsDone && Request is AcceptorRequest.Prepare prepare && prepare.Ballot == Ballot,
+            "an erasure or a rewrite sends one accept for each prepare");
         Checksum.Write(value, Ballot);
         Ask(new AcceptorRequest.Accept(Configuration.Epoch, Ballot, value, Next: Ballot.Zero));
     }

@@ -93,6 +93,7 @@ internal sealed class ClientWorld(long seed, bool isTraced = false)
     {
         var (context, before, hasEnded) = (SynchronizationContext.Current, Surroundings.Simulated, false);
         SynchronizationContext.SetSynchronizationContext(null);
+        using var watch = new AssertionWatch(text => Violate(text));
         try
         {
             Start(new ClientProcess(this), async () =>

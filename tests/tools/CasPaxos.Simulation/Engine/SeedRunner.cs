@@ -33,6 +33,7 @@ internal static class SeedRunner
     public static SeedResult Run(long seed, bool traced = false)
     {
         var world = new World(seed, traced);
+        using var watch = new AssertionWatch(text => world.Invariants.Violate(-1, "assertion", text));
         try
         {
             world.Run();

@@ -34,6 +34,7 @@ internal sealed class ExhaustiveModel
     private readonly Step[] _path;
     private readonly bool[] _succeeded;
     private int _depth;
+    private ModelState _latest; // The end of the path.
     private string? _violation;
 
     private ExhaustiveModel(ModelScenario scenario, bool isDeep)
@@ -52,7 +53,17 @@ internal sealed class ExhaustiveModel
     public static (long States, string? Violation, bool IsDeepEnough) Explore(string name, bool isDeep)
     {
         var model = new ExhaustiveModel(ModelScenario.All.Single(scenario => scenario.Name == name), isDeep);
-        model.Visit(model.Begin());
+        using var watch = new AssertionWatch(
+            text => model._violation ??= $"{model.Explain(model._latest)}\nIn the next step, {text}.");
+        try
+        {
+            model.Visit(model.Begin());
+        }
+        catch (InvariantException)
+        {
+            // The watch has it.
+        }
+
         return (model._seen.Count, model._violation, !model._succeeded.Contains(false));
     }
 
@@ -81,6 +92,7 @@ internal sealed class ExhaustiveModel
             return;
         }
 
+        _latest = state;
         if (_checked.Add(state.VisibleHash))
         {
             Check(state);
@@ -114,9 +126,10 @@ internal sealed class ExhaustiveModel
 
     private void Go(in ModelState next, Step step)
     {
+        var before = _latest;
         _path[_depth++] = step;
         Visit(next);
-        _depth--;
+        (_depth, _latest) = (_depth - 1, before);
     }
 
     private void Deliver(in ModelState state, int process, bool isAlive)

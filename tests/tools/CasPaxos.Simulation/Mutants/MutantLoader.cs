@@ -24,7 +24,8 @@ internal static class MutantLoader
     private static readonly Lazy<CSharpCompilation> Engine = new(() =>
         Compile("core/", "listing/", "engine/", "kit/EventQueue.cs", "kit/SimulationRandom.cs"));
 
-    private static readonly Lazy<CSharpCompilation> Model = new(() => Compile("core/", "model/", "engine/Describe.cs"));
+    private static readonly Lazy<CSharpCompilation> Model = new(() =>
+        Compile("core/", "model/", "engine/Describe.cs", "engine/AssertionWatch.cs"));
 
     /// <summary>The code of parts with its simulation. This assembly's name lets it see internals.</summary>
     private static readonly Lazy<CSharpCompilation> Uploads = new(() =>
