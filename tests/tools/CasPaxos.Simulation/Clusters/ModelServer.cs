@@ -40,6 +40,9 @@ internal sealed class ModelServer(ClientWorld world, string name, bool isNode, S
     /// <summary>The share of requests that the network loses, repeats, or delivers after their failure.</summary>
     public double FaultRate { get; set; }
 
+    /// <summary>Gets the name of a request, and what delivers it again. It returns true if the request waits.</summary>
+    public Func<string, Action, bool>? Defer { get; set; }
+
     public bool IsDown => world.Now < _downUntil;
 
     /// <summary>The disk does nothing for a while, as in a checkpoint.</summary>

@@ -69,6 +69,11 @@ internal sealed class ServerLink(ClientWorld world, string process, ModelServer 
 
     private void Deliver<T>(Call<T> call, bool isAnswered) => server.Enqueue(() =>
     {
+        if (server.Defer?.Invoke(call.What, () => Deliver(call, isAnswered)) == true)
+        {
+            return;
+        }
+
         if (call.Opening == server.Opening)
         {
             var answer = Execute(call);

@@ -18,6 +18,8 @@ internal sealed record StoreDisk
     public ImmutableSortedDictionary<RegisterKey, AcceptorRow> Rows { get; init; } =
         ImmutableSortedDictionary<RegisterKey, AcceptorRow>.Empty;
 
+    public ModelJournal Journal { get; init; } = new();
+
     /// <summary>The marks of its own openings.</summary>
     public IReadOnlyList<OpeningMark> Marks { get; init; } = [];
 

@@ -1,0 +1,29 @@
+namespace CasPaxos.Simulation.Clusters;
+
+/// <summary>Gives snapshots to all stores of a cluster, and journals to its nodes. Make it before the init.</summary>
+internal sealed class StoreEngines
+{
+    private readonly Dictionary<ModelServer, StoreEngine> _engines = [];
+    private readonly Cluster _cluster;
+
+    public StoreEngines(Cluster cluster)
+    {
+        _cluster = cluster;
+        cluster.NewAcceptor = seat =>
+            seat.Server.IsNode ? new NodeAcceptor(seat, Of(seat.Server)) : new SnapshotAcceptor(seat, Of(seat.Server));
+    }
+
+    /// <summary>Raised for each server, before it gets its first row.</summary>
+    public event Action<StoreEngine>? Added;
+
+    public StoreEngine Of(ModelServer server)
+    {
+        if (!_engines.TryGetValue(server, out var engine))
+        {
+            _engines.Add(server, engine = new(_cluster.World, server));
+            Added?.Invoke(engine);
+        }
+
+        return engine;
+    }
+}
