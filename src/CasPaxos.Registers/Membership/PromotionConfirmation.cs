@@ -59,7 +59,8 @@ internal sealed class PromotionConfirmation(IReadOnlyList<ISlotStore> stores, Fi
 
         using var opened = new OpenedMembers(found, new SlotServers(sharingAllowed: true));
         opened.Open(configuration);
-        Judge(team, slot, opening, await AskAsync(opened.Servers, member.Incarnation, cancellationToken));
+        var (answered, known) = await AskAsync(opened.Servers, member.Incarnation, cancellationToken);
+        Judge(team, slot, opening, answered, known);
         if (!onlyCheck)
         {
             await store.ConfirmPromotionAsync(member.Incarnation, cancellationToken);
@@ -71,38 +72,40 @@ internal sealed class PromotionConfirmation(IReadOnlyList<ISlotStore> stores, Fi
             members[one].FindProblem(configuration.ClusterId, configuration.Incarnations[one]);
     }
 
-    private static async Task<Dictionary<Guid, IReadOnlyList<OpeningMark>>> AskAsync(
+    /// <returns>The witnesses that have answered, and all marks that were reported, also by unfit witnesses.</returns>
+    private static async Task<(List<Guid> Answered, List<OpeningMark> Known)> AskAsync(
         SlotServers servers, Guid promoted, CancellationToken cancellationToken)
     {
-        var answers = new Dictionary<Guid, IReadOnlyList<OpeningMark>>();
+        var (answered, known) = (new List<Guid>(), new List<OpeningMark>());
         foreach (var (other, witness) in servers.FindWitnesses(promoted))
         {
             try
             {
-                answers[other] = await witness.HearAsync(promoted, mark: null, cancellationToken)
-                    .WaitAsync(Patience, Surroundings.Clock, cancellationToken);
+                known.AddRange(await witness.HearAsync(promoted, mark: null, cancellationToken)
+                    .WaitAsync(Patience, Surroundings.Clock, cancellationToken));
+                answered.Add(other);
             }
             catch (Exception failure) when (failure is AcceptorUnavailableException or TimeoutException)
             {
-                // The slot counts as not asked.
+                // The slot counts as not asked. If it is only unfit, its marks can still expose the standby (rule 5).
+                known.AddRange((failure.InnerException as UnfitWitnessException)?.Known ?? []);
             }
         }
 
-        return answers;
+        return (answered, known);
     }
 
     /// <remarks>The store does not serve, so its marks have not risen since they were read.</remarks>
-    private void Judge(
-        Configuration team, int slot, StoreOpening opening, Dictionary<Guid, IReadOnlyList<OpeningMark>> answers)
+    private void Judge(Configuration team, int slot, StoreOpening opening, List<Guid> answered, List<OpeningMark> known)
     {
-        if (Openings.FindForgotten(opening.Marks, answers.Values.SelectMany(static marks => marks)) is not null)
+        if (Openings.FindForgotten(opening.Marks, known) is not null)
         {
             throw new ClusterException(
                 $"Replica {slot} lacks commits that the other replicas know of, so it can never serve. Confirm " +
                 "another promoted replica, or start its former primary. Otherwise recover into a new cluster.");
         }
 
-        var unheard = Origins.FindUnheard(team, team.Incarnations[slot], answers.Keys);
+        var unheard = Origins.FindUnheard(team, team.Incarnations[slot], answered);
         if (unheard.Count > 0 && !AllowDegraded)
         {
             throw new ClusterException(
