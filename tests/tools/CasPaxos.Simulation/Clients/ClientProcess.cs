@@ -5,11 +5,11 @@ namespace CasPaxos.Simulation.Clients;
 /// </summary>
 internal sealed class ClientProcess : TaskScheduler, ISimulatedProcess
 {
-    private readonly int _thread = Environment.CurrentManagedThreadId;
     private readonly ClientWorld _world;
     private double _pausedUntil;
     private double _lagsUntil;
     private double _lag;
+    private Task? _firing;
 
     /// <param name="world">The true time.</param>
     /// <param name="skew">By how many seconds its time of day is wrong.</param>
@@ -49,17 +49,22 @@ internal sealed class ClientProcess : TaskScheduler, ISimulatedProcess
     protected override void QueueTask(Task task) =>
         After(_world.Now < _lagsUntil ? ClientWorld.TicksOf(_lag) : 0, () => TryExecuteTask(task));
 
-    protected override bool TryExecuteTaskInline(Task task, bool taskWasPreviouslyQueued) => false;
+    protected override bool TryExecuteTaskInline(Task task, bool taskWasPreviouslyQueued) =>
+        task == _firing && TryExecuteTask(task);
 
     protected override IEnumerable<Task> GetScheduledTasks() => [];
 
+    /// <summary>As a task of this scheduler. Otherwise the callback's awaits would leave for the thread pool.</summary>
+    private void Fire(TimerCallback callback, object? state)
+    {
+        var firing = _firing = new Task(callback.Invoke, state);
+        firing.RunSynchronously(this);
+        firing.GetAwaiter().GetResult();
+    }
+
     private void After(long ticks, Action run)
     {
-        if (Environment.CurrentManagedThreadId != _thread)
-        {
-            Environment.FailFast($"Seed {_world.Seed}: work has gone around Surroundings, so it cannot be replayed.");
-        }
-
+        _world.RequireOwnThread();
         _world.Events.After(ticks, () =>
         {
             if (ClientWorld.TicksOf(_pausedUntil) - _world.Events.Now is > 0 and var left)
@@ -111,7 +116,7 @@ internal sealed class ClientProcess : TaskScheduler, ISimulatedProcess
                     if (setting == _setting)
                     {
                         Change(period > TimeSpan.Zero ? period : Timeout.InfiniteTimeSpan, period);
-                        callback(state);
+                        process.Fire(callback, state);
                     }
                 });
             }

@@ -10,6 +10,7 @@ internal sealed class ClientWorld(long seed, bool isTraced = false)
     private const double SecondsMax = 900;
 
     private readonly Dictionary<string, int> _registers = [];
+    private readonly int _thread = Environment.CurrentManagedThreadId;
     private long _stamp;
 
     public long Seed => seed;
@@ -35,7 +36,19 @@ internal sealed class ClientWorld(long seed, bool isTraced = false)
 
     public static long TicksOf(double seconds) => (long)(seconds * TimeSpan.TicksPerSecond);
 
-    public void After(double seconds, Action run) => Events.After(TicksOf(seconds), run);
+    public void After(double seconds, Action run)
+    {
+        RequireOwnThread();
+        Events.After(TicksOf(seconds), run);
+    }
+
+    public void RequireOwnThread()
+    {
+        if (Environment.CurrentManagedThreadId != _thread)
+        {
+            Environment.FailFast($"Seed {seed}: work has gone around Surroundings, so it cannot be replayed.");
+        }
+    }
 
     public Task SleepAsync(double seconds)
     {

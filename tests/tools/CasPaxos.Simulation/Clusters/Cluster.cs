@@ -34,6 +34,8 @@ internal sealed class Cluster
         };
     }
 
+    public event Action<ModelServer>? ServerAdded;
+
     public ClientWorld World { get; }
 
     public SimulationRandom Random => World.Random;
@@ -80,6 +82,7 @@ internal sealed class Cluster
             Jitter = 0.5,
         };
         Servers.Add(new(World, $"{(HasNodes ? "node" : "db")}{Servers.Count}", HasNodes, costs));
+        ServerAdded?.Invoke(Servers[^1]);
         return Servers[^1];
     }
 

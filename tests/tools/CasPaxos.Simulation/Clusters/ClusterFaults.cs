@@ -16,6 +16,9 @@ internal sealed class ClusterFaults(Cluster cluster) : IClusterActor
     /// <summary>True if servers become unfit, and their answers about marks unreadable.</summary>
     public bool TroublesWitnesses { get; init; }
 
+    /// <inheritdoc cref="ModelServer.RefusalRate"/>
+    public double RefusalRate { get; init; }
+
     public override string ToString() => $"{_count} faults, {_rate} of the messages fail";
 
     public async Task RunAsync()
@@ -27,11 +30,11 @@ internal sealed class ClusterFaults(Cluster cluster) : IClusterActor
 
         while (!cluster.IsCalm)
         {
-            cluster.Servers.ForEach(server => server.FaultRate = _rate);
+            cluster.Servers.ForEach(server => (server.FaultRate, server.RefusalRate) = (_rate, RefusalRate));
             await cluster.World.SleepAsync(1);
         }
 
-        cluster.Servers.ForEach(static server => (server.FaultRate, server.AnswerDelay) = (0, 0));
+        cluster.Servers.ForEach(static server => (server.FaultRate, server.RefusalRate, server.AnswerDelay) = (0, 0, 0));
         await cluster.World.SleepAsync(2 * Cluster.FaultMax);
     }
 

@@ -45,9 +45,11 @@ internal static class ClusterRun
     private static (Cluster, IClusterActor[]) DrawMembers(ClientWorld world)
     {
         var cluster = new Cluster(world, world.Random.Pick(3, 3, 4, 5), hasNodes: world.Random.Chance(0.6));
+        _ = new StoreEngines(cluster);
         var operators = new Operators(cluster, count: world.Random.Between(1, 2));
-        var faults = new ClusterFaults(cluster) { LostMax = 1 };
-        return (cluster, [faults, operators, new RollCalls(cluster, operators), new Callers(cluster)]);
+        var faults = new ClusterFaults(cluster) { LostMax = 1, RefusalRate = world.Random.Pick(0, 0.1, 0.3) };
+        var rollCalls = new RollCalls(cluster, operators);
+        return (cluster, [faults, operators, rollCalls, new Callers(cluster), new ChosenJudge(cluster)]);
     }
 
     private static (Cluster, IClusterActor[]) DrawMarks(ClientWorld world)

@@ -14,6 +14,12 @@ internal sealed class ModelServer(ClientWorld world, string name, bool isNode, S
     /// <summary>Raised after a row was written or erased.</summary>
     public event Action<RegisterKey>? RowChanged;
 
+    /// <summary>Raised after it has accepted a proposer's value.</summary>
+    public event Action<RegisterKey, Ballot>? Accepted;
+
+    /// <summary>Raised after it has adopted a newer configuration.</summary>
+    public event Action? Adopted;
+
     /// <summary>Raised when it crashes, after its disk was replaced. What it had in memory is gone.</summary>
     public event Action? Crashed;
 
@@ -68,6 +74,9 @@ internal sealed class ModelServer(ClientWorld world, string name, bool isNode, S
     /// <summary>Gets the name of a request, and what delivers it again. It returns true if the request waits.</summary>
     public Func<string, Action, bool>? Defer { get; set; }
 
+    /// <summary>The share of writing batches that it refuses, so that values reach only some stores.</summary>
+    public double RefusalRate { get; set; }
+
     public bool IsDown => world.Now < _downUntil;
 
     public bool IsAt(string? address) => address == Address || address == OtherAddress;
@@ -101,13 +110,22 @@ internal sealed class ModelServer(ClientWorld world, string name, bool isNode, S
     }
 
     /// <summary>Answers a batch by the shipped rules.</summary>
-    public IReadOnlyList<AcceptorReply> Decide(IReadOnlyList<AcceptorCall> batch) => [.. batch.Select(call =>
+    public IReadOnlyList<AcceptorReply> Decide(IReadOnlyList<AcceptorCall> batch) =>
+        batch[0].Request is AcceptorRequest.Accept && world.Random.Chance(RefusalRate)
+            ? throw new AcceptorUnavailableException($"{name} is busy.", mayHaveTakenEffect: true)
+            : [.. batch.Select(Decide)];
+
+    private AcceptorReply Decide(AcceptorCall call)
     {
         var state = Disk.State.Of(row: null).For(call.Key, Disk.Rows.GetValueOrDefault(call.Key));
         var (reply, persist) = Acceptor.Decide(state, call.Request);
         if (persist is { } next)
         {
             Persist(call.Key, next);
+            if (call.Request is AcceptorRequest.Accept accept && next.Accepted == accept.Ballot)
+            {
+                Accepted?.Invoke(call.Key, accept.Ballot);
+            }
         }
 
         world.Hash(call.Key, state.Promised.Counter);
@@ -120,7 +138,7 @@ internal sealed class ModelServer(ClientWorld world, string name, bool isNode, S
         }
 
         return reply;
-    })];
+    }
 
     /// <summary>Adopts a configuration if it is newer. Returns the one before.</summary>
     public Configuration? Adopt(Configuration configuration)
@@ -129,7 +147,9 @@ internal sealed class ModelServer(ClientWorld world, string name, bool isNode, S
         if (after != before)
         {
             world.Note("note", $"{name} adopts epoch {configuration.Epoch}.");
-            Disk = Disk with { Identity = Disk.Identity! with { Configuration = configuration }, Floors = after.Floors };
+            var identity = Disk.Identity! with { Configuration = configuration };
+            Disk = Disk with { Identity = identity, Floors = after.Floors };
+            Adopted?.Invoke();
         }
 
         return before.Configuration;

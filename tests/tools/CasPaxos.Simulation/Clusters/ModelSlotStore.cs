@@ -35,7 +35,7 @@ internal sealed class ModelSlotStore(Cluster cluster, ServerLink link, int numbe
     public Task CreateAsync(StoredIdentity identity, CancellationToken cancellationToken) => WriteAsync(
         "Create",
         disk => disk.Identity is null
-            ? disk with { Identity = identity }
+            ? disk with { Identity = identity, IsOld = false }
             : throw new ClusterException($"{Address}: another command has initialised it at the same time."),
         cancellationToken);
 
@@ -96,6 +96,9 @@ internal sealed class ModelSlotStore(Cluster cluster, ServerLink link, int numbe
         Server = Server.Name,
         Store = Server.Name,
         Identity = Server.Disk.Identity,
+        Offer = Server is { IsNode: true, Disk.Identity: null } && cluster.Processes.Count > 0
+            ? new(cluster.Newest.ClusterId, IsSpare: false, FreeBytes: 1L << 40)
+            : null,
         Opening = new(Server.Serves, Server.Disk.PutBack, Server.Disk.Marks),
     };
 

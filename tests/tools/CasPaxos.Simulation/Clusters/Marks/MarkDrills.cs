@@ -68,14 +68,15 @@ internal sealed class MarkDrills(Cluster cluster) : IClusterActor
         Task<SlotStatus> StatusAsync() => silo.Opened.Open(cluster.Newest)[Slots[0]]!.StatusAsync(default);
     }
 
-    /// <summary>An old copy serves while the only witness of its loss is down. It stops when that one returns.</summary>
+    /// <summary>The only witness of a loss refuses the copy: at once if it is unfit, later if it is down.</summary>
     private async Task ExposeLateAsync()
     {
         var (server, knowing) = (ServerOf(0), ServerOf(1));
         var copy = await OutliveCopyAsync(server, absent: ServerOf(2), knowing);
         server.MayServeOld = true;
         server.Crash(0, copy with { IsOld = true });
-        knowing.Crash(4);
+        Action<double> trouble = cluster.Random.Chance(0.5) ? knowing.Unfit.For : seconds => knowing.Crash(seconds);
+        trouble(4);
         await cluster.StartProcess("silo", WriteAsync);
         await World.SleepAsync(4 + CarryMax);
         if (server.Disk.PutBack is null)

@@ -54,7 +54,7 @@ internal sealed record MemberCommand(string Text, Func<ClusterProcess, Membershi
         {
             PageSize = cluster.Random.Pick(1, 3, 1000),
             Parallel = cluster.Random.Pick(1, 256),
-            TriesMax = 3,
+            TriesMax = cluster.IsCalm ? 5 : cluster.Random.Pick(1, 5),
             RollCall = asksSilos ? new(static _ => { }) { Window = TimeSpan.FromSeconds(3) } : null,
             FindNode = command.Opened.Members.FindNew,
             DoSilosKnowWeightsAsync = static _ => Task.FromResult<bool?>(true),

@@ -70,12 +70,15 @@ internal sealed class Operators(Cluster cluster, int count) : IClusterActor
         {
             await cluster.World.SleepAsync(3 * _random.NextDouble());
             var command = DrawCommand();
+            var rival = _random.Chance(0.2) && DrawCommand() is { } other ? RunAsync(other) : Task.CompletedTask;
             while (command is not null
                 && (await RunAsync(command, asksSilos: _random.Chance(0.15)) is not null || _random.Chance(0.2))
                 && !cluster.IsCalm && _random.Chance(0.6))
             {
                 await cluster.World.SleepAsync(0.5 * _random.NextDouble());
             }
+
+            await rival;
         }
     }
 
