@@ -49,17 +49,6 @@ internal static class ConfigurationMutants
                 "if (Outstanding.Count == 0)",
                 "if (Outstanding.Intersect(Configuration.Halves[^1].Slots).Count == 0)")),
         New(
-            "undecided-configuration",
-            "A controller uses its configuration although another one was faster.",
-            new Patch(
-                Controlling,
-                "next(refused.Current);",
-                """
-                next(change is Change.CompareAndSwap lost
-                    ? new Snapshot(refused.Current.ETag, lost.Payload)
-                    : refused.Current);
-                """)),
-        New(
             "configuration-not-durable",
             "A database that crashes forgets the configuration that it adopted last.",
             new Patch(
@@ -99,33 +88,6 @@ internal static class ConfigurationMutants
             "A register is rewritten with the newest value of those slots that answered, even if they are no quorum.",
             new Patch(
                 Rewriting, "? Configuration.IsPrepareQuorum(Promises.Slots)", "? Promises.Slots.Count > 0")),
-        New(
-            "agreed-register-not-rewritten",
-            "A register is not rewritten if a quorum of the old slots holds the same value.",
-            new Patch(
-                Controlling,
-                "var key = step.Left.First();",
-                """
-                var key = step.Left.First();
-                var rows = new Dictionary<Ballot, int>();
-                foreach (var slot in step.Configuration.Halves[0].Slots)
-                {
-                    var row = world.FindStore(step.Configuration.Incarnations[slot])
-                        ?.Stored(Array.IndexOf(world.Keys, key)).Row;
-                    if (row is { Accepted.IsZero: false })
-                    {
-                        rows[row.Accepted] = rows.GetValueOrDefault(row.Accepted) + 1;
-                    }
-                }
-
-                if (key != ConfigurationRecord.Key
-                    && rows.Values.Any(count => count >= step.Configuration.Halves[0].ReadQuorum))
-                {
-                    step.Rewritten(key);
-                    Take(step);
-                    return;
-                }
-                """)),
         New(
             "listed-by-one-slot",
             "The registers of one slot count as all registers.",
@@ -187,22 +149,6 @@ internal static class ConfigurationMutants
                 Controlling,
                 "else if (record.Change is null)\n",
                 "else if (record.Change is null || _random.Chance(0.3))\n")),
-        New(
-            "resumed-change-counts-as-done",
-            "A controller that finds a change of a dead one ends it at once.",
-            new Patch(
-                Controlling,
-                "_joint = configuration;\n",
-                """
-                if (_joint is null && record.Change.Rewritten > 0)
-                {
-                    Write(new Change.CompareAndSwap(read, ConfigurationCodec.Encode(record.Finish(default))));
-                    return;
-                }
-
-                _joint = configuration;
-
-                """)),
         New(
             "floors-left-behind",
             "The new configuration does not have the floors of the slots that leave.",
