@@ -30,7 +30,7 @@ internal sealed class SeedReport(Type simulation, string option, params string[]
 
     public static readonly SeedReport Streams = new(typeof(QueueRun), "--streams", "events", "deliveries");
 
-    public static readonly SeedReport Copies = new(typeof(CopyRun), "--copies", "copies served", "starts refused");
+    public static readonly SeedReport Copies = new(typeof(TeamCopyRun), "--copies", "stores served", "starts refused");
 
     public static readonly SeedReport Healing =
         new(typeof(HealingRun), "--healing", "members replaced", "stores set aside");

@@ -84,7 +84,7 @@ internal static class SimulationCommand
 
     private static readonly Option<bool> Copies = new("--copies")
     {
-        Description = "Simulate starts of a node from copies of its directory. Also with --seed and --mutants.",
+        Description = "Simulate a team that starts from snapshots of its machines. Also with --seed and --mutants.",
     };
 
     private static readonly Option<bool> Healing = new("--healing")

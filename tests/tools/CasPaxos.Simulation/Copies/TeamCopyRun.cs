@@ -11,8 +11,6 @@ namespace CasPaxos.Simulation.Copies;
 /// </summary>
 internal sealed class TeamCopyRun
 {
-    public const long FirstSeed = 1_000_000_000;
-
     private const int Steps = 16;
     private const int TeamsMax = 4;
 
