@@ -13,6 +13,8 @@ internal static class ClusterRun
     private static readonly (string Name, Func<ClientWorld, (Cluster, IClusterActor[])> Draw)[] Workloads =
     [
         ("Stores", DrawStores), ("Members", DrawMembers), ("Marks", DrawMarks), ("Storage", DrawStorage),
+        ("Backups", JobWorkloads.DrawBackups), ("CatchUp", JobWorkloads.DrawCatchUp),
+        ("Erasure", JobWorkloads.DrawErasure), ("Jobs", JobWorkloads.DrawJobs),
     ];
 
     public static string WorkloadOf(long seed) => Workloads[NumberOf(seed)].Name;
