@@ -14,7 +14,7 @@ internal static class ClusterRun
     [
         ("Stores", DrawStores), ("Members", DrawMembers), ("Marks", DrawMarks), ("Storage", DrawStorage),
         ("Backups", JobWorkloads.DrawBackups), ("CatchUp", JobWorkloads.DrawCatchUp),
-        ("Erasure", JobWorkloads.DrawErasure), ("Jobs", JobWorkloads.DrawJobs),
+        ("Erasure", JobWorkloads.DrawErasure), ("Jobs", JobWorkloads.DrawJobs), ("Shards", JobWorkloads.DrawShards),
     ];
 
     public static string WorkloadOf(long seed) => Workloads[NumberOf(seed)].Name;

@@ -87,5 +87,6 @@ internal static class ClientMutants
             From = 111,
         },
         .. ClusterMutants.All,
+        .. JobMutants.All,
     ];
 }

@@ -1,3 +1,4 @@
+using CasPaxos.Partitions;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Simulation.Clients;
 
@@ -56,6 +57,14 @@ internal sealed class JobWorkloads
         var jobs = new JobWorkloads(world, world.Random.Pick(3, 3, 4), hasNodes: world.Random.Chance(0.7));
         var faults = new ClusterFaults(jobs._cluster) { LostMax = 1 };
         return jobs.With([faults, new Operators(jobs._cluster, count: 1), .. jobs.NewJobs()]);
+    }
+
+    /// <summary>All jobs, while partitions move between two shards.</summary>
+    public static (Cluster, IClusterActor[]) DrawShards(ClientWorld world)
+    {
+        var jobs = new JobWorkloads(world, 2 * Team.Size, hasNodes: true, Plain with { Teams = 2 });
+        var faults = new ClusterFaults(jobs._cluster) { LosesData = false };
+        return jobs.With([faults, new HandOvers(jobs._cluster, jobs._chosen), .. jobs.NewJobs()]);
     }
 
     private static JobWorkloads DrawFixedMembers(ClientWorld world, bool hasNodes)

@@ -40,6 +40,11 @@ internal sealed class ModelSnapshot(StoreEngine engine, long epoch) : IStoreSnap
         engine.World.After(limit.TotalSeconds, () =>
         {
             _hold.Expire();
+            if (StopsChanges)
+            {
+                engine.World.Violate($"{Server.Name} stands still for longer than {limit.TotalSeconds} s");
+            }
+
             engine.GoOn();
         });
         return Task.CompletedTask;
