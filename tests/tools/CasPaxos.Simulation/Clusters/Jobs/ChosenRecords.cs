@@ -113,12 +113,14 @@ internal sealed class ChosenRecords
     private void JudgeInstall(ModelServer server, RegisterKey key, AcceptorRow row)
     {
         var (identity, before) = (server.Disk.Identity!, server.Disk.Rows.GetValueOrDefault(key));
-        var (vote, half) = (FindOrAdd(key, row), identity.Configuration!.For(key).Halves[0]);
+        var (vote, view) = (FindOrAdd(key, row), identity.Configuration!.For(key));
 
-        // A change of the members copies what its old half has chosen.
-        var problem =
-            vote.ChosenAt == long.MaxValue && !half.IsQuorum(vote.SlotsIn(identity.Configuration!), half.AcceptQuorum)
-                ? "that no quorum has accepted"
+        // In a hand-over, the giver decides what is copied, and each shard catches up by itself (rule P4).
+        var holders = vote.SlotsIn(identity.Configuration!);
+        var isAgreed = view.Holder.IsMoving
+            ? view.Halves.Any(half => half.IsQuorum(holders, half.AcceptQuorum))
+            : view.IsAcceptQuorum(holders);
+        var problem = vote.ChosenAt == long.MaxValue && !isAgreed ? "that no quorum has accepted"
             : ReferenceEquals(before, AcceptorRow.Lost) ? "into a row that has lost its promise"
             : row.Promised < (before?.Promised ?? server.Disk.Floors.Ballot) ? "and forgets its promise"
             : row.Accepted < before?.Accepted ? "over a newer one"

@@ -15,7 +15,7 @@ internal sealed class JobWorkloads
     private JobWorkloads(ClientWorld world, int members, bool hasNodes, ClusterInit? init = null)
     {
         _cluster = new(world, members, hasNodes);
-        _chosen = new(world, new StoreEngines(_cluster));
+        _chosen = new(world, new StoreEngines(_cluster) { LateShare = Random.Pick(0, 0.2, 0.5) });
         var (callers, lives) = (new Callers(_cluster), new ShortLives(_cluster));
         (_callers, _listings) = ([lives, callers], new(_cluster, _chosen, [.. callers.Keys, .. lives.Keys]));
         if (init is not null)

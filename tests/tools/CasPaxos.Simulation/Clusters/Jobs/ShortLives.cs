@@ -13,7 +13,7 @@ internal sealed class ShortLives(Cluster cluster) : IClusterActor
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
     private readonly SimulationRandom _random = cluster.Random;
-    private readonly double _pauseMax = cluster.Random.Pick(0.05, 0.2, 1);
+    private readonly double _pauseMax = cluster.Random.Pick(0.03, 0.1, 0.5);
     private int _values;
 
     public RegisterKey[] Keys { get; } =

@@ -62,13 +62,14 @@ internal class NodeJournal(NodeAcceptor node) : IJournaledStore
     public Task<InstallTicket> BeginInstallAsync(CancellationToken cancellationToken) =>
         node.UseAsync("Ticket", writes: false, node.Engine.BeginInstall, cancellationToken);
 
-    public Task<int> InstallAsync(
-        long epoch, InstallTicket ticket, IReadOnlyList<CopiedRow> rows, CancellationToken cancellationToken) =>
-        node.UseAsync(
-            "Install",
-            writes: true,
-            () => rows.Count(row => node.Engine.Install(epoch, ticket, row)),
-            cancellationToken);
+    public async Task<int> InstallAsync(
+        long epoch, InstallTicket ticket, IReadOnlyList<CopiedRow> rows, CancellationToken cancellationToken)
+    {
+        await node.DawdleAsync(4);
+        return await node.UseAsync("Install", writes: true, Install, cancellationToken);
+
+        int Install() => rows.Count(row => node.Engine.Install(epoch, ticket, row));
+    }
 
     public Task WritePositionAsync(Guid peer, long position, CancellationToken cancellationToken) => node.UseAsync(
         "Position",

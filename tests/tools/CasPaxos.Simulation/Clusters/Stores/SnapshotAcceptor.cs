@@ -12,15 +12,34 @@ internal class SnapshotAcceptor(SlotSeat seat, StoreEngine engine)
 
     public ISnapshotStore Snapshots => this;
 
-    Task<ScanPage> IAcceptor.ScanAsync(ScanRequest request, CancellationToken cancellationToken) =>
-        UseAsync("Scan", writes: false, () => engine.Scan(request), cancellationToken);
+    async Task<ScanPage> IAcceptor.ScanAsync(ScanRequest request, CancellationToken cancellationToken)
+    {
+        var page = await UseAsync("Scan", writes: false, () => engine.Scan(request), cancellationToken);
+        await DawdleAsync(0.3);
+        return page;
+    }
 
     public Task<Guid> OpenAsync(long epoch, CancellationToken cancellationToken) =>
         RunAsync($"{StoreEngine.OfSnapshot}open", set => set.OpenAsync(epoch, default), cancellationToken);
 
     /// <summary>It needs the writer, so it waits for the hold of another coordinator.</summary>
-    public Task HoldAsync(Guid snapshot, TimeSpan limit, CancellationToken cancellationToken) =>
-        RunAsync("Hold", set => WithResultAsync(set.HoldAsync(snapshot, limit, default)), cancellationToken);
+    public async Task HoldAsync(Guid snapshot, TimeSpan limit, CancellationToken cancellationToken)
+    {
+        await DawdleAsync(0.4);
+        _ = RepeatAsync();
+        await SendAsync();
+
+        Task SendAsync() =>
+            RunAsync("Hold", set => WithResultAsync(set.HoldAsync(snapshot, limit, default)), cancellationToken);
+
+        async Task RepeatAsync()
+        {
+            if (await DawdleAsync(1))
+            {
+                await SendAsync().ConfigureAwait(Surroundings.AnyOutcome);
+            }
+        }
+    }
 
     public Task<bool> ReleaseAsync(Guid snapshot, CancellationToken cancellationToken) =>
         RunAsync($"{StoreEngine.OfSnapshot}release", set => set.ReleaseAsync(snapshot, default), cancellationToken);
@@ -31,6 +50,16 @@ internal class SnapshotAcceptor(SlotSeat seat, StoreEngine engine)
 
     public Task DropAsync(Guid snapshot, CancellationToken cancellationToken) => RunAsync(
         $"{StoreEngine.OfSnapshot}drop", set => WithResultAsync(set.DropAsync(snapshot, default)), cancellationToken);
+
+    /// <summary>Sometimes lets a message wait for up to so many seconds, so that writes overtake it.</summary>
+    /// <returns>True if it has.</returns>
+    public async Task<bool> DawdleAsync(double secondsMax)
+    {
+        var (cluster, random) = (Seat.Cluster, Seat.Cluster.Random);
+        var dawdles = !cluster.IsCalm && random.Chance(engine.LateShare);
+        await (dawdles ? cluster.World.SleepAsync(secondsMax * random.NextDouble()) : Task.CompletedTask);
+        return dawdles;
+    }
 
     /// <summary>A server has no scheduler. The shipped code on it awaits only what has already ended.</summary>
     public static T ResultOf<T>(Task<T> ended) => ended.IsCompleted

@@ -38,6 +38,9 @@ internal sealed class StoreEngine
 
     public ModelServer Server { get; }
 
+    /// <summary>The share of the messages of jobs that are late during the faults.</summary>
+    public double LateShare { get; init; }
+
     public long FreeBytes { get; set; } = 100L << 30;
 
     public SnapshotSet Snapshots => Opening.Snapshots;

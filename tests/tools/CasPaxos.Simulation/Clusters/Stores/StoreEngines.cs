@@ -16,11 +16,14 @@ internal sealed class StoreEngines
     /// <summary>Raised for each server, before it gets its first row.</summary>
     public event Action<StoreEngine>? Added;
 
+    /// <inheritdoc cref="StoreEngine.LateShare"/>
+    public double LateShare { get; init; }
+
     public StoreEngine Of(ModelServer server)
     {
         if (!_engines.TryGetValue(server, out var engine))
         {
-            _engines.Add(server, engine = new(_cluster.World, server));
+            _engines.Add(server, engine = new(_cluster.World, server) { LateShare = LateShare });
             Added?.Invoke(engine);
         }
 
