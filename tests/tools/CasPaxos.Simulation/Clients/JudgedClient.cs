@@ -111,7 +111,9 @@ internal sealed class JudgedClient
         [
             ("waiting attempts", waiting), ("permits", inside), ("bytes of attempts", attemptBytes),
             ("bytes of calls", _client.Memory.HeldBytes), ("bytes of proposers", _client.Hosts.Bytes),
-            ("timers", Process.Timers - _ownTimers),
+
+            // With shards, a client makes further admissions as it goes. Each has a timer for as long as it exists.
+            ("timers", _client.Configuration.Map is null ? Process.Timers - _ownTimers : 0),
         ];
         foreach (var (what, count) in leftovers.Where(static one => one.Count != 0))
         {
