@@ -214,12 +214,10 @@ internal static class ClusterDecisions
         var home = configuration.Teams[0];
         if (!home.IsPrepareQuorum(usable))
         {
-            var half = home.IsWeighted
-                ? home.Halves.MinBy(one => one.VotesOf(usable) - one.PrepareQuorum)!
-                : home.Halves[^1];
+            var half = home.Halves.MinBy(one => one.VotesOf(usable) - one.PrepareQuorum)!;
             var found = half.IsWeighted
                 ? $"{half.VotesOf(usable)} of {half.Votes} votes"
-                : $"{usable.Intersect(home.All).Count} of {home.Slots} replicas";
+                : $"{half.VotesOf(usable)} of {half.Slots.Count} replicas";
             var unfit = SlotSet.Of(members.Where(static one => IsUnfit(one.Value)).Select(static one => one.Key));
             throw new ClusterException(
                 $"Only {found} of {(configuration.Map is null ? "" : "shard 0 of ")}cluster " +

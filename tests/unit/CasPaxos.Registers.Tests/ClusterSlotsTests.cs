@@ -12,6 +12,18 @@ public sealed class ClusterSlotsTests
     private readonly FakeStore[] _stores = [new(0), new(1, Guid.NewGuid()), new(2)];
 
     [Fact]
+    public async Task During_a_change_a_missing_quorum_is_counted_in_the_half_that_lacks_it()
+    {
+        var joint = (await InitializeAsync()).BeginChange(new Member(Guid.NewGuid()), removed: 0);
+        var members = _stores.Where(static store => store.Slot != 1).ToDictionary(
+            static store => store.Slot, static store => new SlotFacts(store.Slot, "") { Identity = store.Identity });
+
+        var refused = Assert.Throws<ClusterException>(() => ClusterDecisions.CheckQuorum(joint, members));
+
+        Assert.StartsWith("Only 1 of 3 replicas", refused.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task An_init_gives_every_slot_its_identity_before_it_lets_the_first_one_serve()
     {
         var steps = new List<string>();
