@@ -27,7 +27,9 @@ internal static class Refill
             throw new ClusterException($"{facts.Place}: {problem}");
         }
 
-        if (facts.Identity is not { Complete: true, Unreadable: null } own || own.ClusterId != current.ClusterId)
+        // A standby may lag so far that it has not seen the end of the init.
+        if (facts.Identity is not ({ Unreadable: null } and ({ Complete: true } or { Displaced: not null }) and var own)
+            || own.ClusterId != current.ClusterId)
         {
             return null;
         }
