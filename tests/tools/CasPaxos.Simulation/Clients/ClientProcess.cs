@@ -9,7 +9,7 @@ internal sealed class ClientProcess : TaskScheduler, ISimulatedProcess
     private double _pausedUntil;
     private double _lagsUntil;
     private double _lag;
-    private Task? _firing;
+    private int _firing; // The id of the task that runs a timer's callback.
 
     /// <param name="world">The true time.</param>
     /// <param name="skew">By how many seconds its time of day is wrong.</param>
@@ -50,14 +50,15 @@ internal sealed class ClientProcess : TaskScheduler, ISimulatedProcess
         After(_world.Now < _lagsUntil ? ClientWorld.TicksOf(_lag) : 0, () => TryExecuteTask(task));
 
     protected override bool TryExecuteTaskInline(Task task, bool taskWasPreviouslyQueued) =>
-        task == _firing && TryExecuteTask(task);
+        task.Id == _firing && TryExecuteTask(task);
 
     protected override IEnumerable<Task> GetScheduledTasks() => [];
 
     /// <summary>As a task of this scheduler. Otherwise the callback's awaits would leave for the thread pool.</summary>
     private void Fire(TimerCallback callback, object? state)
     {
-        var firing = _firing = new Task(callback.Invoke, state);
+        var firing = new Task(callback.Invoke, state);
+        _firing = firing.Id;
         firing.RunSynchronously(this);
         firing.GetAwaiter().GetResult();
     }

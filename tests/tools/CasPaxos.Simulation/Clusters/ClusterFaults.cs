@@ -34,7 +34,7 @@ internal sealed class ClusterFaults(Cluster cluster) : IClusterActor
             await cluster.World.SleepAsync(1);
         }
 
-        cluster.Servers.ForEach(static server => (server.FaultRate, server.RefusalRate, server.AnswerDelay) = (0, 0, 0));
+        cluster.Servers.ForEach(static one => (one.FaultRate, one.RefusalRate, one.AnswerDelay) = (0, 0, 0));
         await cluster.World.SleepAsync(2 * Cluster.FaultMax);
     }
 
@@ -80,7 +80,7 @@ internal sealed class ClusterFaults(Cluster cluster) : IClusterActor
     private bool MayLose(int slot) => LosesData && !cluster.Lost.Contains(slot) && cluster.Lost.Count < LostMax
         && cluster.Newest.IsReadQuorum(cluster.Newest.All.Except(cluster.Lost.With(slot)));
 
-    /// <summary>The server starts from a snapshot of its machine, from copied files, or as a promoted standby.</summary>
+    /// <summary>The server starts from a snapshot of its machine, from copied files, or as a standby.</summary>
     private (string Text, Action Cause) DrawReturn(ModelServer server, double seconds)
     {
         var age = _random.Pick(0, 1, 3, 10) * _random.NextDouble();

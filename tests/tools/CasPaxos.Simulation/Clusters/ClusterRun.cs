@@ -47,7 +47,7 @@ internal static class ClusterRun
     private static (Cluster, IClusterActor[]) DrawMembers(ClientWorld world)
     {
         var cluster = new Cluster(world, world.Random.Pick(3, 3, 4, 5), hasNodes: world.Random.Chance(0.6));
-        _ = new StoreEngines(cluster);
+        new StoreEngines(cluster).Added += static engine => engine.Server.HasCeiling = engine.Server.IsNode;
         var operators = new Operators(cluster, count: world.Random.Between(1, 2));
         var faults = new ClusterFaults(cluster) { LostMax = 1, RefusalRate = world.Random.Pick(0, 0.1, 0.3) };
         var rollCalls = new RollCalls(cluster, operators);

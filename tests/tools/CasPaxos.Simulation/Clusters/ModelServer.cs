@@ -77,6 +77,9 @@ internal sealed class ModelServer(ClientWorld world, string name, bool isNode, S
     /// <summary>The share of writing batches that it refuses, so that values reach only some stores.</summary>
     public double RefusalRate { get; set; }
 
+    /// <summary>True if its pages for a change have a floor above its promises, as the ceiling of a node is.</summary>
+    public bool HasCeiling { get; set; }
+
     public bool IsDown => world.Now < _downUntil;
 
     public bool IsAt(string? address) => address == Address || address == OtherAddress;

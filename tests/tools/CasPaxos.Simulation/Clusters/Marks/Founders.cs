@@ -64,7 +64,11 @@ internal sealed class Founders(Cluster cluster, int[]? weights)
 
     private async Task InitializeAsync(ClusterProcess command, bool resume)
     {
-        var init = new ClusterInit(null, null, resume, AllowSharedServer: false) { Weights = weights, AcceptRisk = true };
+        var init = new ClusterInit(null, null, resume, AllowSharedServer: false)
+        {
+            Weights = weights,
+            AcceptRisk = true,
+        };
         try
         {
             var (configuration, _) = await InitWait.RunAsync(

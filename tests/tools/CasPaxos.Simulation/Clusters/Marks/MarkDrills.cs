@@ -1,6 +1,5 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Changes;
-using CasPaxos.Registers;
 using CasPaxos.Registers.Membership;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Simulation.Clients;
@@ -119,7 +118,7 @@ internal sealed class MarkDrills(Cluster cluster) : IClusterActor
         });
     }
 
-    /// <summary>Copies a store, and writes to it while a witness is down. The other one must get a later mark.</summary>
+    /// <summary>Copies a store, and writes while a witness is down. The other one must get a later mark.</summary>
     private async Task<StoreDisk> OutliveCopyAsync(ModelServer server, ModelServer absent, ModelServer knowing)
     {
         var copy = server.Disk;

@@ -18,7 +18,7 @@ internal sealed record MemberCommand(string Text, Func<ClusterProcess, Membershi
     });
 
     public static MemberCommand Abort() =>
-        new("abort", static (command, changes) => changes.Commands.AbortAsync(command.Name, "a change of mind", default));
+        new("abort", static (command, changes) => changes.Commands.AbortAsync(command.Name, "a mistake", default));
 
     public static MemberCommand Readdress(int slot, string address) =>
         new($"readdress {slot} to {address}", async (command, changes) =>
@@ -46,7 +46,7 @@ internal sealed record MemberCommand(string Text, Func<ClusterProcess, Membershi
             }
         });
 
-    /// <summary>Runs it on an open process. An exception that the command line does not expect is a violation.</summary>
+    /// <summary>Runs it on an open process. An exception that no command expects is a violation.</summary>
     /// <returns>Why it has failed; null if it has not.</returns>
     public async Task<string?> RunAsync(Cluster cluster, ClusterProcess command, bool asksSilos)
     {
@@ -80,6 +80,7 @@ internal sealed record MemberCommand(string Text, Func<ClusterProcess, Membershi
     /// <summary>The library reports both a lost race and an alarm as an invalid operation.</summary>
     private static bool IsExpected(Exception failure) =>
         failure is MemberRefusedException or RegisterException or AcceptorUnavailableException or ClusterException
+        or ArgumentException { ParamName: "slot" } // It has left since the operator has looked.
         || (failure is InvalidOperationException && (failure.Message.Contains("under way", StringComparison.Ordinal)
             || failure.Message.Contains("somebody has changed its members", StringComparison.Ordinal)));
 }

@@ -102,7 +102,8 @@ internal sealed class Operators(Cluster cluster, int count) : IClusterActor
             1 => MemberCommand.Of(NewChange(slot, now.Members[slot].Address), isRefill: true),
             2 or 3 => Check(NewChange(removed: null, DrawJoining())),
             4 or 5 => Check(NewChange(slot, added: null)),
-            6 => Check(NewChange(null, null) with { Weights = [.. now.All.ToList().Select(_ => _random.Between(1, 2))] }),
+            6 => Check(
+                NewChange(null, null) with { Weights = [.. now.All.ToList().Select(_ => _random.Between(1, 2))] }),
             7 when now is { Slots: 4, IsWeighted: false } && _random.Between(2, 3) is var prepare =>
                 Check(NewChange(null, null) with { PrepareQuorum = prepare, AcceptQuorum = 5 - prepare }),
             _ => Check(NewChange(slot, DrawJoining())),

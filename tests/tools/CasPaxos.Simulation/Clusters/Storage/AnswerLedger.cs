@@ -3,7 +3,8 @@ using CasPaxos.Simulation.Clients;
 namespace CasPaxos.Simulation.Clusters;
 
 /// <summary>A batch that a replica has answered, with its disk before and after.</summary>
-internal sealed record AnsweredBatch(ModelServer Server, string Process, bool Writes, StoreDisk Before, StoreDisk After);
+internal sealed record AnsweredBatch(
+    ModelServer Server, string Process, bool Writes, StoreDisk Before, StoreDisk After);
 
 /// <summary>
 /// Judges each replica by itself: when it answers, it must have every write that it has answered before.

@@ -68,8 +68,14 @@ internal sealed class StoreEngine
     /// <summary>A real store ends a page early if its values are large, or its disk is slow.</summary>
     public int DrawPageRows() => World.Random.Between(1, _pageRowsMax);
 
-    public ScanPage Scan(ScanRequest request) =>
-        Server.Disk.Scan(request with { Limit = Math.Min(request.Limit, DrawPageRows()) });
+    public ScanPage Scan(ScanRequest request)
+    {
+        var page = Server.Disk.Scan(request with { Limit = Math.Min(request.Limit, DrawPageRows()) });
+        var ceiling = Server.Disk.Rows.Values.Select(static row => row.Promised).Append(page.Floors.Ballot).Max();
+        return Server.HasCeiling && request.IsOfChange
+            ? page with { Floors = page.Floors with { Ballot = ceiling } }
+            : page;
+    }
 
     public InstallTicket BeginInstall() => Opening.Installs.Begin();
 
