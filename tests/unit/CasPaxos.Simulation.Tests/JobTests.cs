@@ -41,6 +41,8 @@ public sealed class JobTests
     [Trait("Category", "Slow")]
     [InlineData("Backups", "snapshot-without-hold")]
     [InlineData("Backups", "hold-never-expires")]
+    [InlineData("Backups", "expired-hold-counts")]
+    [InlineData("Backups", "hold-repeated")]
     [InlineData("Backups", "cut-takes-first-row")]
     [InlineData("Backups", "cut-ignores-tombstones")]
     [InlineData("Backups", "cut-skips-damage")]

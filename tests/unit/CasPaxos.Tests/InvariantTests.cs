@@ -48,7 +48,7 @@ public sealed class InvariantTests
         var states =
             from row in rows.Append(null)
             from floor in ballots
-            from isForeign in new[] { false, true }
+            from isForeign in (bool[])[false, true]
             select new AcceptorState(Epoch: 1, floor, row, VersionFloor: 1) { IsForeign = isForeign };
         var requests = ballots.SelectMany(ballot => (AcceptorRequest[])
         [
