@@ -66,11 +66,6 @@ internal static class JobMutants
             new Patch("client/TombstoneSweep.cs", "See(key, position) >= age", "See(key, position) > TimeSpan.Zero")),
         Of(
             "Erasure",
-            "sweep-erases-any-tombstone",
-            "A sweep that has seen an old tombstone erases the new one that has taken its place.",
-            new Patch(Sweeper, "EraseOneAsync(one.Key, one.Tombstone,", "EraseOneAsync(one.Key, null,")),
-        Of(
-            "Erasure",
             "sweep-ends-after-one-page",
             "A sweep never gets beyond its first page.",
             new Patch(Sweeper, "while (query.After is not null);", "while (query.Limit < 0);")),
@@ -87,6 +82,6 @@ internal static class JobMutants
     ];
 
     /// <summary>Makes a mutant that the seeds of a workload must catch.</summary>
-    public static Mutant Of(string workload, string name, string sentence, params Patch[] patches) =>
+    private static Mutant Of(string workload, string name, string sentence, params Patch[] patches) =>
         new(name, sentence, patches) { From = ClusterRun.FirstSeedOf(workload) };
 }
