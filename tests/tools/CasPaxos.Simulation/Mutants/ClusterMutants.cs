@@ -31,7 +31,10 @@ internal static class ClusterMutants
         new(
             "copy-leaves-member-untold",
             "A copy serves although a member has failed between its answer and the copy's first mark.",
-            new Patch(Marks, "members, told.Keys)", "members, answers.Keys)")),
+            new Patch(Marks, "members, told.Keys)", "members, answers.Keys)"))
+        {
+            From = 95,
+        },
         new(
             "witnesses-count-slots",
             "A store waits for as many witnesses as a quorum has votes, whatever their weights are.",
@@ -66,7 +69,10 @@ internal static class ClusterMutants
         new(
             "refill-writes-to-unfit-server",
             "A refill writes to a server that it has found read-only or unsafe.",
-            new Patch("client/Refill.cs", "facts.ServerProblem is", "(string?)null is")),
+            new Patch("client/Refill.cs", "facts.ServerProblem is", "(string?)null is"))
+        {
+            From = 85,
+        },
     ];
 
     private static readonly Mutant[] OfStorage =
@@ -74,7 +80,10 @@ internal static class ClusterMutants
         new(
             "marks-untold",
             "A write is answered although no other replica has stored its mark.",
-            new Patch(Keeper, "if (!Suffice(admission.Members, told.Team))", "if (false)")),
+            new Patch(Keeper, "if (!Suffice(admission.Members, told.Team))", "if (false)"))
+        {
+            From = 330,
+        },
         new(
             "marks-standby-needs-one-answer",
             "A promoted standby serves without the answer of every member.",
@@ -90,11 +99,17 @@ internal static class ClusterMutants
         new(
             "marks-raised-on-standby",
             "A silo that has not seen the failover raises the standby's mark up to the lost one.",
-            new Patch(Keeper, "await RequireServerAsync(admission, deadline);", "")),
+            new Patch(Keeper, "await RequireServerAsync(admission, deadline);", ""))
+        {
+            From = 300,
+        },
         new(
             "marks-batch-outlives-server",
             "A batch that the former server has admitted is answered from the standby.",
-            new Patch(Keeper, "await RequireServerAsync(began, deadline);", "")),
+            new Patch(Keeper, "await RequireServerAsync(began, deadline);", ""))
+        {
+            From = 600,
+        },
         new(
             "marks-move-told-to-one",
             "A member does not learn that the standby serves, and later confirms the former primary.",
@@ -102,7 +117,10 @@ internal static class ClusterMutants
         new(
             "marks-copy-shares-opening",
             "A restored database reaches the lost marks while their witness is away.",
-            new Patch(Keeper, "answers.IsComplete && !isMoved", "!isMoved")),
+            new Patch(Keeper, "answers.IsComplete && !isMoved", "!isMoved"))
+        {
+            From = 85,
+        },
     ];
 
     private static readonly Mutant[] OfMembers =
@@ -132,10 +150,6 @@ internal static class ClusterMutants
 
                 var step = new ChangeStep(
                 """)),
-        new(
-            "agreed-register-not-rewritten",
-            "A register on which the old nodes agree is neither given to the new node nor rewritten.",
-            new Patch("client/StepCopier.cs", "rows.Agreed.Count == 0", "rows.Agreed.Count >= 0")),
         new(
             "failed-rewrite-counts",
             "A register counts as rewritten although too few replicas have answered.",

@@ -89,6 +89,33 @@ internal static class ConfigurationMutants
             new Patch(
                 Rewriting, "? Configuration.IsPrepareQuorum(Promises.Slots)", "? Promises.Slots.Count > 0")),
         New(
+            "agreed-register-not-rewritten",
+            "A register is not rewritten if a quorum of the old slots holds the same value.",
+            new Patch(
+                Controlling,
+                "var key = step.Left.First();",
+                """
+                var key = step.Left.First();
+                var rows = new Dictionary<Ballot, int>();
+                foreach (var slot in step.Configuration.Halves[0].Slots)
+                {
+                    var row = world.FindStore(step.Configuration.Incarnations[slot])
+                        ?.Stored(Array.IndexOf(world.Keys, key)).Row;
+                    if (row is { Accepted.IsZero: false })
+                    {
+                        rows[row.Accepted] = rows.GetValueOrDefault(row.Accepted) + 1;
+                    }
+                }
+
+                if (key != ConfigurationRecord.Key
+                    && rows.Values.Any(count => count >= step.Configuration.Halves[0].ReadQuorum))
+                {
+                    step.Rewritten(key);
+                    Take(step);
+                    return;
+                }
+                """)),
+        New(
             "listed-by-one-slot",
             "The registers of one slot count as all registers.",
             new Patch(Halves, "Votes - Math.Min(PrepareQuorum, AcceptQuorum) + 1", "1")) with { From = 2_200 },

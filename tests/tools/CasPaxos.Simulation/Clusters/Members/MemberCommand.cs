@@ -81,6 +81,7 @@ internal sealed record MemberCommand(string Text, Func<ClusterProcess, Membershi
     private static bool IsExpected(Exception failure) =>
         failure is MemberRefusedException or RegisterException or AcceptorUnavailableException or ClusterException
         or ArgumentException { ParamName: "slot" } // It has left since the operator has looked.
+        || (failure is ArgumentException && failure.Message.Contains("same incarnation", StringComparison.Ordinal))
         || (failure is InvalidOperationException && (failure.Message.Contains("under way", StringComparison.Ordinal)
             || failure.Message.Contains("somebody has changed its members", StringComparison.Ordinal)));
 }
