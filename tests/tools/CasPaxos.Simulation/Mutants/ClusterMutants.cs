@@ -33,7 +33,7 @@ internal static class ClusterMutants
             "A copy serves although a member has failed between its answer and the copy's first mark.",
             new Patch(Marks, "members, told.Keys)", "members, answers.Keys)"))
         {
-            From = 95,
+            From = 265,
         },
         new(
             "witnesses-count-slots",
@@ -153,7 +153,10 @@ internal static class ClusterMutants
         new(
             "failed-rewrite-counts",
             "A register counts as rewritten although too few replicas have answered.",
-            new Patch(Changes, "not RewriteResult.Rewritten:", "not RewriteResult.Rewritten when !mayLose:")),
+            new Patch(Changes, "not RewriteResult.Rewritten:", "not RewriteResult.Rewritten when !mayLose:"))
+        {
+            From = 635,
+        },
         new(
             "refill-empties-intact-member",
             "A refill empties a member that was neither promoted nor restored.",

@@ -130,7 +130,8 @@ internal sealed class Operators(Cluster cluster, int count) : IClusterActor
     {
         var slot = _random.Pick<int>([.. cluster.Lost.ToList()]);
         var (disk, address) = (cluster.ServerOf(slot).Disk, cluster.Newest.Members[slot].Address);
-        var isRefill = !cluster.HasNodes && (disk.PutBack ?? disk.Identity?.Displaced) is not null;
+        var isRefill = !cluster.HasNodes && disk.Identity?.ClusterId == cluster.Newest.ClusterId
+            && (disk.PutBack ?? disk.Identity.Displaced) is not null;
         var isInPlace = (isRefill || disk.Identity is null) && _random.Chance(0.8);
         var change = NewChange(slot, isInPlace ? address : cluster.AddServer().Address);
         return MemberCommand.Of(change with { AllowDegraded = true }, isRefill && isInPlace);
