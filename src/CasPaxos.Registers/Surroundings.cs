@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace CasPaxos;
 
 /// <summary>
@@ -19,6 +21,9 @@ internal static class Surroundings
     public static ConfigureAwaitOptions AnyThread =>
         Simulated is null ? ConfigureAwaitOptions.None : ConfigureAwaitOptions.ContinueOnCapturedContext;
 
+    /// <summary>The same for an await that does not throw.</summary>
+    public static ConfigureAwaitOptions AnyOutcome => ConfigureAwaitOptions.SuppressThrowing | AnyThread;
+
     /// <summary>
     /// For a source whose task goes through <c>WaitAsync</c>. With asynchronous continuations, .NET completes that wait
     /// on the thread pool, whatever the scheduler. A simulated scheduler runs nothing inline anyway.
@@ -37,6 +42,16 @@ internal static class Surroundings
     /// <summary>Does the same for synchronous work, also in the caller's context.</summary>
     public static Task Run(Action work) => Simulated?.Tasks.StartNew(work) ?? Task.Run(work);
 
+    /// <summary>Cancels a source, and runs its callbacks on the thread pool.</summary>
+    public static Task CancelAsync(CancellationTokenSource source) =>
+        Simulated is null ? source.CancelAsync() : Run(source.Cancel);
+
+    /// <summary>
+    /// Enters a semaphore. .NET ends a wait that can be cancelled on the thread pool, so a simulated one stays in line.
+    /// </summary>
+    public static Task EnterAsync(SemaphoreSlim semaphore, CancellationToken cancellationToken) => semaphore.WaitAsync(
+        Simulated is null || cancellationToken.IsCancellationRequested ? cancellationToken : CancellationToken.None);
+
     /// <summary>Runs an item behind the work that already waits, without any context.</summary>
     public static void Queue(IThreadPoolWorkItem item)
     {
@@ -54,6 +69,21 @@ internal static class Surroundings
     public static IEnumerable<KeyValuePair<RegisterKey, T>> Enumerate<T>(
         IEnumerable<KeyValuePair<RegisterKey, T>> pairs) =>
         Simulated is null ? pairs : pairs.OrderBy(static pair => pair.Key.Text, StringComparer.Ordinal);
+
+    /// <summary>Returns tasks as they end. .NET's own method continues on the thread pool.</summary>
+    public static IAsyncEnumerable<Task<T>> WhenEach<T>(IEnumerable<Task<T>> tasks) =>
+        Simulated is null ? Task.WhenEach(tasks) : OnThisScheduler<T>([.. tasks]);
+
+    private static async IAsyncEnumerable<Task<T>> OnThisScheduler<T>(
+        List<Task<T>> left, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        while (left.Count > 0)
+        {
+            var ended = await Task.WhenAny(left).WaitAsync(cancellationToken);
+            left.Remove(ended);
+            yield return ended;
+        }
+    }
 }
 
 /// <summary>What a simulation gives to <see cref="Surroundings"/>.</summary>

@@ -35,6 +35,17 @@ internal sealed class JudgedClient
         static Guid IdOf(int number) => new(number + 1, 0, 0, new byte[8]);
     }
 
+    /// <summary>Judges a client that runs beside other work. Only its own timers and the pulse may last.</summary>
+    public JudgedClient(ClientWorld world, string name, ClientProcess process, Func<RegisterClient> create)
+    {
+        _ = process.RunningTime;
+        var others = process.Timers - 1;
+        (_world, Name, Process, _client) = (world, name, process, create());
+        _ownTimers = process.Timers - others;
+    }
+
+    public RegisterClient Registers => _client;
+
     public string Name { get; }
 
     public ClientProcess Process { get; }
@@ -100,7 +111,9 @@ internal sealed class JudgedClient
         [
             ("waiting attempts", waiting), ("permits", inside), ("bytes of attempts", attemptBytes),
             ("bytes of calls", _client.Memory.HeldBytes), ("bytes of proposers", _client.Hosts.Bytes),
-            ("timers", Process.Timers - _ownTimers),
+
+            // With shards, a client makes further admissions as it goes. Each has a timer for as long as it exists.
+            ("timers", _client.Configuration.Map is null ? Process.Timers - _ownTimers : 0),
         ];
         foreach (var (what, count) in leftovers.Where(static one => one.Count != 0))
         {

@@ -100,5 +100,7 @@ internal static class ClientMutants
         {
             From = 111,
         },
+        .. ClusterMutants.All,
+        .. JobMutants.All,
     ];
 }

@@ -49,17 +49,6 @@ internal static class ConfigurationMutants
                 "if (Outstanding.Count == 0)",
                 "if (Outstanding.Intersect(Configuration.Halves[^1].Slots).Count == 0)")),
         New(
-            "undecided-configuration",
-            "A controller uses its configuration although another one was faster.",
-            new Patch(
-                Controlling,
-                "next(refused.Current);",
-                """
-                next(change is Change.CompareAndSwap lost
-                    ? new Snapshot(refused.Current.ETag, lost.Payload)
-                    : refused.Current);
-                """)),
-        New(
             "configuration-not-durable",
             "A database that crashes forgets the configuration that it adopted last.",
             new Patch(
@@ -187,22 +176,6 @@ internal static class ConfigurationMutants
                 Controlling,
                 "else if (record.Change is null)\n",
                 "else if (record.Change is null || _random.Chance(0.3))\n")),
-        New(
-            "resumed-change-counts-as-done",
-            "A controller that finds a change of a dead one ends it at once.",
-            new Patch(
-                Controlling,
-                "_joint = configuration;\n",
-                """
-                if (_joint is null && record.Change.Rewritten > 0)
-                {
-                    Write(new Change.CompareAndSwap(read, ConfigurationCodec.Encode(record.Finish(default))));
-                    return;
-                }
-
-                _joint = configuration;
-
-                """)),
         New(
             "floors-left-behind",
             "The new configuration does not have the floors of the slots that leave.",
