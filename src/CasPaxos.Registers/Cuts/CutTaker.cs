@@ -193,6 +193,7 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
         // A member that joins had to stand still, but is not read.
         var sources =
             attempt.Counted.Intersect(SlotSet.UnionOf(configuration.Views.Select(view => view.Halves[0].Slots)));
+        Invariant.Require(CutPage.Suffices(configuration, sources), "the snapshots of a cut show every register");
         counted.AddRange(ready.Where(slot => sources.Contains(slot.Slot)));
         return moment;
     }
@@ -211,7 +212,7 @@ internal sealed class CutTaker(RegisterClient registers, CancellationToken cance
         for (var isHurried = false; calls.Count > 0 && !either.IsCancellationRequested;)
         {
             await ((Task)Task.WhenAny(calls.Select(static one => one.Task))).WaitAsync(either.Token)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                .ConfigureAwait(Surroundings.AnyOutcome);
             foreach (var done in calls.FindAll(static one => one.Task.IsCompleted))
             {
                 calls.Remove(done);
