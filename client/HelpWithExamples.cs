@@ -172,6 +172,7 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
               caspaxos cluster auto pause --for 2h
               caspaxos cluster replace --slot 1 --with http://db3:7070 --dry-run
               caspaxos cluster refill --slot 1
+              caspaxos cluster change-log on
               caspaxos cluster move-to embedded --slot 0 --with http://node0:7070
             """,
         ["inspect"] = "  caspaxos inspect basket/ada",

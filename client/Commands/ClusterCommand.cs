@@ -31,6 +31,7 @@ internal static class ClusterCommand
             RefillCommand.Create([IgnoreSilos, .. ofChanges]),
             RefillCommand.CreateConfirmation(),
             ConfirmMoveCommand.Create(),
+            ChangeLogCommand.Create(),
             Of("history", "Shows who has changed the members, when and why.", HistoryAsync),
             Of("watch", "Shows the progress of the current change until it completes.", WatchAsync),
             Of(
@@ -170,6 +171,7 @@ internal static class ClusterCommand
         {
             report.Report(begun);
             await FinishAsync(context, service, changes, report);
+            await (joining is null ? Task.CompletedTask : ChangeLogCommand.ExtendAsync(context, service, joining));
         }
     }
 

@@ -139,8 +139,8 @@ public sealed class CasPaxosOptions
     public int ContinuousBackupDays { get; set; } = 7;
 
     /// <summary>
-    /// Time between two restore points of the continuous backup. Replicas in databases use <see cref="BackupInterval"/>
-    /// instead. Default 1 minute; 1 s to 1 hour.
+    /// Time between two restore points of the continuous backup. Replicas in databases without a change log use
+    /// <see cref="BackupInterval"/> instead. Default 1 minute; 1 s to 1 hour.
     /// </summary>
     public TimeSpan ContinuousBackupInterval { get; set; } = TimeSpan.FromMinutes(1);
 

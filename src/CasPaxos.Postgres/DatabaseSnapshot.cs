@@ -2,6 +2,7 @@ using System.Data;
 using System.Globalization;
 using CasPaxos.Cuts;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.ChangeLogs;
 using CasPaxos.Registers.Cuts;
 using Npgsql;
 
@@ -14,7 +15,7 @@ namespace CasPaxos.Postgres;
 /// </summary>
 /// <remarks>Like <see cref="PostgresAcceptor"/>, it never cancels a statement.</remarks>
 #pragma warning disable CA2213 // The semaphore has no handle, and late callers still use it.
-internal sealed class DatabaseSnapshot : IStoreSnapshot
+internal sealed class DatabaseSnapshot : IDatabaseSnapshot
 {
     /// <summary>How long a silo with default settings waits for a lock.</summary>
     private static readonly TimeSpan WriterPatienceMax = TimeSpan.FromMilliseconds(750);
@@ -34,6 +35,16 @@ internal sealed class DatabaseSnapshot : IStoreSnapshot
                   FROM caspaxos.register WHERE key > $1 ORDER BY key LIMIT $2) AS page
          WHERE bytes_before < $3
          ORDER BY key
+        """;
+
+    /// <summary>A row for each of the first keys, until they have so many bytes.</summary>
+    private const string Keys = $"""
+        SELECT {Columns}
+          FROM (SELECT q.i, r.*, sum(coalesce(octet_length(r.value), 0)) OVER (ORDER BY q.i ROWS UNBOUNDED PRECEDING)
+                                 - coalesce(octet_length(r.value), 0) AS bytes_before
+                  FROM unnest($1) WITH ORDINALITY AS q (asked, i) LEFT JOIN LATERAL
+                       (SELECT {Columns} FROM caspaxos.register WHERE key = q.asked LIMIT 1) AS r ON true) AS page
+         WHERE bytes_before < $2
         """;
 
     private readonly SemaphoreSlim _turn = new(1);
@@ -60,16 +71,18 @@ internal sealed class DatabaseSnapshot : IStoreSnapshot
     }
 
     /// <summary>Makes the set for the snapshots that this process takes of a database.</summary>
-    public static SnapshotSet NewSet(
-        SharedConnections connections, string place, Guid incarnation, PostgresAcceptorOptions options) => new(
-        epoch => OpenAsync(connections, place, incarnation, epoch, options),
-        reason => new AcceptorUnavailableException(
-            $"{place}: {reason} In a database, it also ends with the process that took it.",
-            mayHaveTakenEffect: false),
-        TimeProvider.System)
+    public static DatabaseSnapshots NewSet(
+        SharedConnections connections, string place, PostgresAcceptor acceptor, PostgresAcceptorOptions options) => new(
+        new SnapshotSet(
+            epoch => OpenAsync(connections, place, acceptor.Identity.Incarnation, epoch, options),
+            reason => new AcceptorUnavailableException(
+                $"{place}: {reason} In a database, it also ends with the process that took it.",
+                mayHaveTakenEffect: false),
+            TimeProvider.System)
         {
             IsDatabase = true,
-        };
+        },
+        new PostgresChangeLog(acceptor));
 
     private static async Task<IStoreSnapshot> OpenAsync(
         SharedConnections connections, string place, Guid incarnation, long epoch, PostgresAcceptorOptions options)
@@ -183,6 +196,25 @@ internal sealed class DatabaseSnapshot : IStoreSnapshot
         }
 
         throw Refuse(_end);
+    });
+
+    public Task<(List<CutRow> Rows, int Count)> ReadKeysAsync(IReadOnlyList<RegisterKey> keys) => RunAsync(async () =>
+    {
+        await using var command = new NpgsqlCommand(Keys, _hold.IsKept ? _reader : throw Refuse(_end));
+        command.Parameters.Add(new NpgsqlParameter<byte[][]> { TypedValue = [.. keys.Select(key => key.ToUtf8())] });
+        command.Parameters.Add(new NpgsqlParameter<long> { TypedValue = ScanRequest.ValueBytesMax });
+        await using var reader = await command.ExecuteReaderAsync();
+        var (rows, count) = (new List<CutRow>(), 0);
+        for (; await reader.ReadAsync(); count++)
+        {
+            if (!reader.IsDBNull(0) && RegisterKey.TryFromUtf8(reader.GetFieldValue<byte[]>(0), out var key))
+            {
+                var accepted = new Ballot(reader.GetInt64(1), new(reader.GetGuid(2)));
+                rows.Add(new CutRow(key, accepted, reader.GetFieldValue<byte[]>(3)));
+            }
+        }
+
+        return (rows, count);
     });
 
     public void Dispose() => _ = Detached.Start(() => RunAsync(() =>

@@ -21,7 +21,7 @@ internal static class FormerTables
     private const string Prefix = "caspaxos_former_";
 
     /// <summary>The new objects get the owner of the old ones, also if a superuser runs the command.</summary>
-    private const string BecomeOwner = """
+    public const string BecomeOwner = """
         SELECT set_config('role', pg_get_userbyid(c.relowner), true)
           FROM pg_class AS c WHERE c.oid = 'caspaxos.register'::regclass
         """;

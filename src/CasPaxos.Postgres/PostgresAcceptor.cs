@@ -1,5 +1,6 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.ChangeLogs;
 using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Slots;
 using Npgsql;
@@ -16,7 +17,7 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDisposable, 
     private readonly string _place;
     private readonly SlotServers _servers;
     private readonly SharedConnections _connections;
-    private readonly SnapshotSet _snapshots;
+    private readonly DatabaseSnapshots _snapshots;
     private ConnectionLane _lane;
     private int _disposed;
 
@@ -50,7 +51,7 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDisposable, 
         _place = Connections.Place(database.Parse(identity.Slot), identity.Slot);
         _connections = SharedConnections.Rent(database, identity, options, servers);
         _lane = new ConnectionLane(_connections.Pool, options.ConnectionsMax);
-        _snapshots = DatabaseSnapshot.NewSet(_connections, _place, identity.Incarnation, options);
+        _snapshots = DatabaseSnapshot.NewSet(_connections, _place, this, options);
     }
 
     /// <summary>The identity of this acceptor.</summary>
@@ -275,7 +276,7 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDisposable, 
         return ValueTask.CompletedTask;
     }
 
-    private async Task<T> RunAsync<T>(
+    internal async Task<T> RunAsync<T>(
         Func<NpgsqlConnection, NpgsqlCommand> toCommand,
         Func<NpgsqlDataReader, Task<T>> readAsync,
         CancellationToken cancellationToken,

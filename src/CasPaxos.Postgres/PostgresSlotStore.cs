@@ -1,11 +1,12 @@
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.ChangeLogs;
 using CasPaxos.Registers.Slots;
 using Npgsql;
 
 namespace CasPaxos.Postgres;
 
 /// <summary>A slot with a PostgreSQL database of its own. The init creates its incarnation.</summary>
-internal sealed class PostgresSlotStore : IRefillableStore
+internal sealed class PostgresSlotStore : IRefillableStore, IChangeLogStore
 {
     private readonly SlotDatabase _database;
     private readonly int _slot;
@@ -108,6 +109,12 @@ internal sealed class PostgresSlotStore : IRefillableStore
     /// <inheritdoc/>
     public Task ConfirmPromotionAsync(Guid incarnation, CancellationToken cancellationToken) => RunAsync(
         connection => AcceptorSchema.AdoptTimelineAsync(connection, incarnation, cancellationToken),
+        FormerTables.Rights,
+        cancellationToken);
+
+    /// <inheritdoc/>
+    public Task ResetChangeLogAsync(Guid incarnation, bool isWanted, CancellationToken cancellationToken) => RunAsync(
+        connection => PostgresChangeLog.ResetAsync(connection, _place, incarnation, isWanted, cancellationToken),
         FormerTables.Rights,
         cancellationToken);
 

@@ -19,6 +19,9 @@ internal static class SqlScripts
         Read("role.sql"),
         Read("openings.sql"));
 
+    /// <summary>The script <c>sql/change-log/postgres.sql</c>.</summary>
+    public static string ChangeLog() => Read("change-log.sql");
+
     private static string Read(string file)
     {
         using var stream = Assembly.GetExecutingAssembly().GetManifestResourceStream($"sql/{file}")

@@ -2,6 +2,7 @@ using CasPaxos.Logs;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Backups;
+using CasPaxos.Registers.ChangeLogs;
 using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Orleans.Forgetting;
@@ -11,6 +12,8 @@ namespace CasPaxos.Orleans.Forgetting;
 /// <param name="Continuous">Null if the cluster has never had a continuous backup.</param>
 internal sealed record DataCopies(IReadOnlyList<string> Places, BackupRetention? Continuous)
 {
+    private static readonly TimeSpan LogPatience = TimeSpan.FromSeconds(5);
+
     /// <summary>The cluster cannot know whether these exist.</summary>
     private static readonly string[] Unseen =
     [
@@ -35,6 +38,14 @@ internal sealed record DataCopies(IReadOnlyList<string> Places, BackupRetention?
                 "The scheduled backups in the BackupDirectory of the silos hold the data, until each folder has " +
                 "BackupsKept newer ones." +
                 (schedule.Good is { } good ? $" The latest is {good.File}, by the silo {good.Silo}." : ""));
+        }
+
+        var logs = await new ClusterLogs(registers, LogPatience).ReadAsync(stop);
+        if (Array.Exists(logs, static log => log.State is ChangeLogState.On or ChangeLogState.Incomplete))
+        {
+            places.Add(
+                "The change log of each database keeps the keys of the registers, without their values, until a " +
+                $"million later writes have followed. To empty it, run '{ClusterLogs.Command} off', and then 'on'.");
         }
 
         if (grain is not null)

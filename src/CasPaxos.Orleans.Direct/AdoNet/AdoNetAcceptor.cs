@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using CasPaxos.Acceptors;
 using CasPaxos.Postgres;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.ChangeLogs;
 using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Slots;
 
@@ -30,7 +31,7 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
     private readonly SessionPool _pool;
     private readonly HeadGuard _guard;
     private readonly SlotMarks _marks;
-    private readonly SnapshotSet _snapshots;
+    private readonly DatabaseSnapshots _snapshots;
     private int _isDisposed;
 
     public AdoNetAcceptor(
@@ -44,7 +45,7 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
             () => servers.FindWitnesses(identity.Incarnation),
             use => UseAsync(_markRoom, session => UseMarksAsync(session, use), CancellationToken.None),
             limits.WitnessTimeout);
-        _snapshots = new(
+        var snapshots = new SnapshotSet(
             epoch => AdoNetSnapshot.OpenAsync(this, _pool, place, epoch),
             reason => new AcceptorUnavailableException(
                 $"{place}: {reason} In a database, it also ends with the process that took it.", false),
@@ -52,6 +53,7 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
         {
             IsDatabase = true,
         };
+        _snapshots = new(snapshots, _dialect is MySqlDialect ? new MySqlChangeLog(this) : null);
         servers.Add(identity.Incarnation, this);
     }
 
@@ -99,11 +101,8 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
             var (read, isComplete) = await _guard.CheckAsync(
                 session, () => TablePages.ReadAsync(session.Tables, request), static page => page.Read.Head);
             await _replica.ConfirmAsync(session.Tables, read, remembers: false);
-            var state = read.Head.State.Store.Of(row: null);
-            return state.Epoch != request.Epoch
-                ? throw Refuse($"its configuration epoch is {state.Epoch}, not {request.Epoch}.")
-                : state.IsRemoved ? throw Refuse("it is no member of the cluster.")
-                : TablePages.ToPage(read, isComplete);
+            RequireEpoch(read.Head.State.Store, request.Epoch);
+            return TablePages.ToPage(read, isComplete);
         }
     }
 
@@ -180,6 +179,23 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
     public Task<T> UseTablesAsync<T>(
         Func<OptimisticReplica, IReplicaTables, Task<T>> work, CancellationToken cancellationToken) =>
         UseAsync(_room, session => work(_replica, _guard.Watch(session)), cancellationToken);
+
+    /// <summary>Does the same for work that has statements of its own.</summary>
+    public Task<T> UseSessionAsync<T>(
+        Func<ReplicaSession, IReplicaTables, Task<T>> work, CancellationToken cancellationToken) =>
+        UseAsync(_room, session => work(session, _guard.Watch(session)), cancellationToken);
+
+    /// <exception cref="AcceptorUnavailableException">The replica is no member in this epoch.</exception>
+    public void RequireEpoch(StoreState store, long epoch)
+    {
+        var state = store.Of(row: null);
+        if (state.Epoch != epoch || state.IsRemoved)
+        {
+            throw Refuse(state.Epoch != epoch
+                ? $"its configuration epoch is {state.Epoch}, not {epoch}."
+                : "it is no member of the cluster.");
+        }
+    }
 
     public void Dispose()
     {

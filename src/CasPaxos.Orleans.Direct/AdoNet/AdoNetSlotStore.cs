@@ -1,6 +1,7 @@
 using System.Data.Common;
 using CasPaxos.Postgres;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.ChangeLogs;
 using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Orleans.Direct.AdoNet;
@@ -9,7 +10,8 @@ namespace CasPaxos.Orleans.Direct.AdoNet;
 /// <param name="database">How to connect.</param>
 /// <param name="slot">The slot's number, or the position of the database in the application's list.</param>
 /// <param name="limits">Limits.</param>
-internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetLimits limits) : IRefillableStore
+internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetLimits limits)
+    : IRefillableStore, IChangeLogStore
 {
     private const string HowToClear = "drop the tables caspaxos_head, caspaxos_register and caspaxos_mark";
 
@@ -101,6 +103,11 @@ internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetL
             ? head.State with { Lineage = session.Server.Lineage, Start = null }
             : throw new ClusterException($"{Place} holds another replica now.")),
         cancellationToken);
+
+    public Task ResetChangeLogAsync(Guid incarnation, bool isWanted, CancellationToken cancellationToken) => WriteAsync(
+        session => MySqlChangeLog.ResetAsync(session, Place, incarnation, isWanted),
+        cancellationToken,
+        MySqlChangeLog.Rights);
 
     public OpenedSlot Open(Configuration configuration, int slot, SlotServers servers)
     {

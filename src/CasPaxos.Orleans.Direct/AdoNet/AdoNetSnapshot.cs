@@ -1,5 +1,6 @@
 using CasPaxos.Cuts;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.ChangeLogs;
 using CasPaxos.Registers.Cuts;
 
 namespace CasPaxos.Orleans.Direct.AdoNet;
@@ -11,7 +12,7 @@ namespace CasPaxos.Orleans.Direct.AdoNet;
 /// </summary>
 #pragma warning disable CA2213 // The semaphore has no handle, and late callers still use it.
 internal sealed class AdoNetSnapshot(AdoNetAcceptor acceptor, ReplicaSession reader, string place, long epoch)
-    : IStoreSnapshot
+    : IDatabaseSnapshot
 {
     private readonly SemaphoreSlim _turn = new(1);
     private readonly Hold _hold = new(epoch);
@@ -74,23 +75,32 @@ internal sealed class AdoNetSnapshot(AdoNetAcceptor acceptor, ReplicaSession rea
 
     public Task<CutPage> ReadAsync(RegisterKey? after, int limit) => RunAsync(async () =>
     {
+        RequireKept();
+        var (read, isComplete) = await TablePages.ReadAsync(
+            reader.Tables, new ScanRequest(epoch, Prefix: "", after, limit) { WithValues = true });
+        return new CutPage(RowsOf(read), isComplete);
+    });
+
+    public Task<(List<CutRow> Rows, int Count)> ReadKeysAsync(IReadOnlyList<RegisterKey> keys) => RunAsync(async () =>
+    {
+        RequireKept();
+        var (read, count) = await TablePages.ReadKeysAsync(reader.Tables, keys);
+        return (RowsOf(read), count);
+    });
+
+    public void Dispose() => Detached.Run(EndAsync).Ignore();
+
+    private void RequireKept()
+    {
         if (!_hold.IsKept)
         {
             throw new AcceptorUnavailableException(_end, mayHaveTakenEffect: false);
         }
+    }
 
-        var (read, isComplete) = await TablePages.ReadAsync(
-            reader.Tables, new ScanRequest(epoch, Prefix: "", after, limit) { WithValues = true });
-        if (read.Head.Generation != _held!.Generation)
-        {
-            throw Refuse("the transaction of its snapshot was lost, for example by a proxy.");
-        }
-
-        return new CutPage(
-            [.. read.Rows.Select(static one => new CutRow(one.Key, one.Row.Accepted, one.Row.Value))], isComplete);
-    });
-
-    public void Dispose() => Detached.Run(EndAsync).Ignore();
+    private List<CutRow> RowsOf(TableRows read) => read.Head.Generation == _held!.Generation
+        ? [.. read.Rows.Select(static one => new CutRow(one.Key, one.Row.Accepted, one.Row.Value))]
+        : throw Refuse("the transaction of its snapshot was lost, for example by a proxy.");
 
     private Task<bool> EndAsync() => RunAsync(async () =>
     {

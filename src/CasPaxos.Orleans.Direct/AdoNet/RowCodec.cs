@@ -47,6 +47,9 @@ internal static class RowCodec
         };
     }
 
+    /// <summary>Reads a ballot that a trigger has copied from the column; zero if there is none.</summary>
+    public static Ballot DecodeBallot(byte[] bytes) => bytes.Length == BallotBytes ? Read(bytes) : Ballot.Zero;
+
     private static uint Checksum(RegisterKey key, byte[] ballots) =>
         ValueChecksum.Add(ValueChecksum.Add(uint.MaxValue, key.ToUtf8()), ballots.AsSpan(PromisedAt));
 

@@ -22,8 +22,13 @@ internal sealed class SqlTables(SqlConnectionUse sql, SqlDialect dialect) : IRep
 
     /// <inheritdoc/>
     /// <exception cref="InvalidDataException">The tables hold no replica, or do not belong together.</exception>
-    public async Task<TableRows> ReadAsync(IReadOnlyCollection<RegisterKey> keys) => Require(await SelectAsync(
-        dialect.Read(keys.Count), keys.Select((key, i) => Named('k', i, dialect.ToStored(key.ToUtf8()))))).Read;
+    public Task<TableRows> ReadAsync(IReadOnlyCollection<RegisterKey> keys) => ReadAsync(keys, withValues: true);
+
+    /// <summary>Does the same. Without values, each row has only the head and the length of its record.</summary>
+    public async Task<TableRows> ReadAsync(IReadOnlyCollection<RegisterKey> keys, bool withValues) =>
+        Require(await SelectAsync(
+            dialect.Read(keys.Count, withValues),
+            keys.Select((key, i) => Named('k', i, dialect.ToStored(key.ToUtf8()))))).Read;
 
     /// <summary>Reads the head; null if the tables are empty.</summary>
     public async Task<Head?> FindHeadAsync() => (await SelectAsync(dialect.Read(keys: 0), []))?.Read.Head;

@@ -31,6 +31,23 @@ internal static class TablePages
         }
     }
 
+    /// <summary>Reads the rows of the first keys that fit into a page. It needs a snapshot's transaction.</summary>
+    /// <returns>The rows, and the number of keys that they answer.</returns>
+    public static async Task<(TableRows Read, int Count)> ReadKeysAsync(
+        SqlTables tables, IReadOnlyList<RegisterKey> keys)
+    {
+        // Even the longest keys then fit into the smallest command that a server may take.
+        var asked = keys.Take(2 * OptimisticReplica.CallsMax).ToList();
+        var sizes = (await tables.ReadAsync(asked, withValues: false)).Rows.ToDictionary(static row => row.Key);
+        var (count, bytes) = (0, 0L);
+        for (; count < asked.Count && bytes < ScanRequest.ValueBytesMax; count++)
+        {
+            bytes += sizes.TryGetValue(asked[count], out var row) ? row.Bytes : 0;
+        }
+
+        return (await tables.ReadAsync(asked[..count]), count);
+    }
+
     public static ScanPage ToPage(TableRows read, bool isComplete) => new(
         [.. read.Rows.Select(static one => new ScannedRow(one.Key, one.Row.Accepted, one.Row.Value, one.Row.Promised))],
         isComplete)

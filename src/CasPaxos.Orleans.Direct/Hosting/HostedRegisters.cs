@@ -90,6 +90,9 @@ internal abstract class HostedRegisters : IRegisterClient, IHasParts, IHasEnviro
     /// <summary>Returns the stores as one follower sees them. The host must be open.</summary>
     public FollowedCluster Follow() => new(Client, Host.Use);
 
+    /// <inheritdoc cref="ChangeLogHint.Give"/>
+    public void HintAtChangeLog() => Host.ChangeLogHint.Give(Client, Host.Logger);
+
     public Exception ToException(RegisterKey key, Outcome outcome) => GrainOutcomes.ToException(key, outcome);
 
     /// <summary>Returns the way to a slot for a shard of the registers.</summary>

@@ -47,6 +47,8 @@ internal sealed partial class RegisterHost : ILifecycleParticipant<ISiloLifecycl
 
     public ILogger Logger => _logger;
 
+    public ChangeLogHint ChangeLogHint { get; } = new();
+
     public HostedRegisters Registers => _registers.Value;
 
     /// <summary>

@@ -137,7 +137,12 @@ internal abstract partial class QueryJob(QueryDefinition definition, IServicePro
             }
 
             _hasData = true;
-            (_isStandby, _hasFailed) = (await PassAsync(stop) is null, false);
+            var result = await PassAsync(stop);
+            (_isStandby, _hasFailed) = (result is null, false);
+            if (result is { IsByComparison: true })
+            {
+                _registers.HintAtChangeLog();
+            }
         }
         catch
         {

@@ -17,6 +17,7 @@ internal sealed partial class ContinuousSchedule : ILifecycleParticipant<ISiloLi
     private const int FailuresMax = 5;
 
     private static readonly TimeSpan SilenceMin = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(100);
 
     private readonly SiloRegisters _registers;
     private readonly ContinuousSettings _settings;
@@ -67,6 +68,7 @@ internal sealed partial class ContinuousSchedule : ILifecycleParticipant<ISiloLi
         var (stored, unchanged) = await Lease.ReadAsync(stop);
         var record = stored ?? new ContinuousRecord(Time.GetUtcNow(), new ChainState());
         _watch.Show(record);
+        Hint(record.Chain);
         var silence = record.Running is not null ? new[] { 4 * _lookInterval, SilenceMin }.Max()
             : record.FailedOn == _silo ? 3 * _lookInterval
             : TimeSpan.Zero;
@@ -92,6 +94,7 @@ internal sealed partial class ContinuousSchedule : ILifecycleParticipant<ISiloLi
             var began = Time.GetTimestamp();
             var (problem, failure) = await TryStepAsync(keeper, stop);
             _job!.Report(problem);
+            Hint(keeper.State);
             failures = problem is null ? 0 : failures + 1;
             if (problem is not null)
             {
@@ -111,9 +114,22 @@ internal sealed partial class ContinuousSchedule : ILifecycleParticipant<ISiloLi
                 },
                 stop);
             var left = chain.Interval - (problem is null ? Time.GetElapsedTime(began) : TimeSpan.Zero);
+            if (problem is null && keeper.UntilBase is { } due && due < left)
+            {
+                left = TimeSpans.Max(due, PauseMin);
+            }
+
             var pause = Task.Delay(left > TimeSpan.Zero ? left : TimeSpan.Zero, Time, stop);
             await Task.WhenAny(pause, keeper.Base ?? pause);
             stop.ThrowIfCancellationRequested();
+        }
+    }
+
+    private void Hint(ChainState state)
+    {
+        if (state.OnlyBases)
+        {
+            _registers.HintAtChangeLog();
         }
     }
 

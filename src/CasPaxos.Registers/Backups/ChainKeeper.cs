@@ -58,6 +58,11 @@ internal sealed class ChainKeeper : IAsyncDisposable
     /// <summary>The merge that is under way; null for none.</summary>
     public Task? Merge => _merge?.Work;
 
+    /// <summary>Without journals, the time until the next base is due. It may come before the next step.</summary>
+    public TimeSpan? UntilBase => _base is null && State is { OnlyBases: true, BaseAt: { } at }
+        ? TimeSpans.Max(at + _settings.FullInterval - Time.GetUtcNow(), _rest.Length - Time.GetElapsedTime(_rest.From))
+        : null;
+
     private TimeProvider Time => _registers.Time;
 
     /// <summary>A step may take longer than a short interval, which is no outage.</summary>
@@ -201,6 +206,11 @@ internal sealed class ChainKeeper : IAsyncDisposable
     private async Task BeginJobsAsync(ChainFolder folder, CancellationToken stop)
     {
         State = State with { OnlyBases = !await _writer.HasJournalsAsync(stop) };
+        if (State is { OnlyBases: true, Head: not null })
+        {
+            Report("Too few replicas have a journal or a change log now, so restore points follow BackupInterval.");
+        }
+
         State = State.OnlyBases ? State with { Head = null } : State;
         if (_base is not null || Time.GetElapsedTime(_rest.From) < _rest.Length)
         {
@@ -276,7 +286,8 @@ internal sealed class ChainKeeper : IAsyncDisposable
             Announce(file, lacking);
 
             // A storage that damages every file must not be filled with bases.
-            _rest.Length += Math.Min(Math.Pow(2, _unverifiedBases++) - 1, PauseIntervalsMax) * _settings.Interval;
+            var unit = State.OnlyBases ? TimeSpans.Min(_settings.Interval, _settings.FullInterval) : _settings.Interval;
+            _rest.Length += Math.Min(Math.Pow(2, _unverifiedBases++) - 1, PauseIntervalsMax) * unit;
         }
         else
         {

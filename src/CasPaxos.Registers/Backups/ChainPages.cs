@@ -40,7 +40,8 @@ internal sealed class ChainPages(Cut cut, ChainStep step, int pageSize)
         {
             var asked = keys[done..Math.Min(keys.Count, done + pageSize)];
             var page = await ReadAsync(
-                async (store, id, token) => new(await ((INodeSnapshots)store).ReadKeysAsync(id, asked, token), false),
+                async (store, id, token) =>
+                    new(await ((IJournaledSnapshots)store).ReadKeysAsync(id, asked, token), false),
                 stop);
             var found = Exporter.LinesOf(page).ToDictionary(static line => line.Key!);
             List<ExportLine> lines =

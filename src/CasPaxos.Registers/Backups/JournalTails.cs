@@ -6,7 +6,7 @@ using CasPaxos.Registers.Cuts;
 namespace CasPaxos.Registers.Backups;
 
 /// <summary>
-/// Collects the keys that the nodes' journals name after some positions. It reads them every few seconds, because a
+/// Collects the keys that the stores' journals name after some positions. It reads them every few seconds, because a
 /// busy node trims its journal in less than a minute, and a base can take hours. Safe for concurrent use.
 /// </summary>
 internal sealed class JournalTails : IAsyncDisposable
@@ -29,12 +29,17 @@ internal sealed class JournalTails : IAsyncDisposable
     }
 
     /// <summary>Asks a member for the present position of its journal.</summary>
-    /// <returns>No position if it does not answer, or is no node of this release.</returns>
+    /// <returns>No position if it does not answer, or has no journal.</returns>
     public static async Task<(long? Position, bool HasJournal)> AskAsync(
         RegisterClient registers, Configuration configuration, int slot, CancellationToken stop)
     {
         var member = new CutSlot(registers, configuration, slot);
         var page = await TryReadAsync(member, configuration, position: null, stop);
+        if (member.Log is { } log)
+        {
+            return (page is { HasJournal: true } ? page.Next : null, page?.HasJournal ?? log.WasOn);
+        }
+
         var isNode = member.Node is not null || member.Failure is CutException { Problem: CutProblem.TooFewStores };
         return (page?.Next, isNode && member.Failure?.InnerException is not NotSupportedException);
     }
@@ -69,7 +74,7 @@ internal sealed class JournalTails : IAsyncDisposable
         CutSlot member, Configuration configuration, long? position, CancellationToken stop)
     {
         JournalPage? page = null;
-        await (member.Node is not { Journal: var journal } ? Task.CompletedTask : member.TryAsync(
+        await (member.Journal is not { } journal ? Task.CompletedTask : member.TryAsync(
             async (_, token) => page = await journal.ReadChangesAsync(configuration.Epoch, position, token),
             Patience,
             stop));

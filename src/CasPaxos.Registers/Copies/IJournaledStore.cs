@@ -20,16 +20,21 @@ internal interface IJournalSource
     Task<SlotStatus> StatusAsync(CancellationToken cancellationToken);
 }
 
+/// <summary>The journal of a node, or the change log of a database.</summary>
+internal interface IJournal
+{
+    /// <summary>Returns the next changes after a position; for null, only the present position.</summary>
+    /// <exception cref="AcceptorUnavailableException">The store does not answer, or has another epoch.</exception>
+    Task<JournalPage> ReadChangesAsync(long epoch, long? position, CancellationToken cancellationToken);
+}
+
 /// <summary>
 /// A store that can say which rows it has changed (rule 43), and takes installs (rule 44). Each method throws
 /// <see cref="AcceptorUnavailableException"/> if the store does not answer, or has another epoch. For a node of an
 /// earlier release, the inner exception is a <see cref="NotSupportedException"/>. Safe for concurrent use.
 /// </summary>
-internal interface IJournaledStore
+internal interface IJournaledStore : IJournal
 {
-    /// <summary>Returns the next changes after a position; for null, only the present position.</summary>
-    Task<JournalPage> ReadChangesAsync(long epoch, long? position, CancellationToken cancellationToken);
-
     /// <summary>
     /// Returns the rows of the first keys, in their order: at least one, and about
     /// <see cref="ScanRequest.ValueBytesMax"/> at most. A key without a row has the ballot zero.
@@ -111,4 +116,10 @@ internal sealed record JournalPage(IReadOnlyList<CopiedRow>? Changes, long Next,
 {
     /// <summary>The most keys in a request for rows.</summary>
     public const int KeysMax = 1000;
+
+    /// <summary>The answer of a database whose change log is off.</summary>
+    public static JournalPage None { get; } = new(Changes: null, Next: 0) { HasJournal = false };
+
+    /// <summary>False if the store knows no position at present, so that it can only be compared.</summary>
+    public bool HasJournal { get; private init; } = true;
 }

@@ -1,4 +1,6 @@
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.ChangeLogs;
+using CasPaxos.Registers.Copies;
 using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Registers.Cuts;
@@ -26,6 +28,12 @@ internal sealed class CutSlot
 
     /// <summary>Null if the store is no node.</summary>
     public INodeSnapshots? Node => _store as INodeSnapshots;
+
+    /// <summary>Null if the store is no database that can have a change log.</summary>
+    public ChangeLog? Log => (_store as DatabaseSnapshots)?.Log;
+
+    /// <summary>The journal of a node, or the change log of a database, which may be off.</summary>
+    public IJournal? Journal => (_store as IJournaledSnapshots)?.Changes;
 
     /// <summary>The id of the store's snapshot.</summary>
     public Guid Snapshot { get; set; }

@@ -36,10 +36,19 @@ internal interface ISnapshotStore
     Task DropAsync(Guid snapshot, CancellationToken cancellationToken);
 }
 
-/// <summary>The snapshots of a node. With its journal, they give the changes between two cuts (rule 46).</summary>
-internal interface INodeSnapshots : ISnapshotStore
+/// <summary>The snapshots of a node.</summary>
+internal interface INodeSnapshots : IJournaledSnapshots
 {
     IJournaledStore Journal { get; }
+
+    IJournal? IJournaledSnapshots.Changes => Journal;
+}
+
+/// <summary>The snapshots of a store. With its journal, they give the changes between two cuts (rule 46).</summary>
+internal interface IJournaledSnapshots : ISnapshotStore
+{
+    /// <summary>Null if the store can have no journal.</summary>
+    IJournal? Changes { get; }
 
     /// <summary>
     /// Returns the rows of the first keys, in their order: at least one, and about

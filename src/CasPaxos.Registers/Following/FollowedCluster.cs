@@ -4,6 +4,7 @@ using CasPaxos.Acceptors;
 using CasPaxos.Changes;
 using CasPaxos.Copies;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.ChangeLogs;
 using CasPaxos.Registers.Copies;
 using CasPaxos.Registers.Slots;
 
@@ -24,6 +25,10 @@ internal sealed class FollowedCluster(RegisterClient registers, Func<Configurati
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
+    /// <summary>A database whose change log is off is asked again after this time, and not for each page.</summary>
+    private static readonly TimeSpan LogPause = TimeSpan.FromSeconds(5);
+
+    private readonly ConcurrentDictionary<Guid, long> _unlogged = [];
     private readonly ConcurrentDictionary<Guid, (long At, TimeSpan Took)> _failures = [];
     private int _doublings;
     private long _refreshedAt;
@@ -93,14 +98,12 @@ internal sealed class FollowedCluster(RegisterClient registers, Func<Configurati
     {
         private readonly IJournaledStore? _journal = IJournalSource.Of(slot.Acceptor);
 
-        public bool HasJournal => _journal is not null;
-
         public bool IsNear => _journal is IFollowingStore;
 
         public Task<JournalPage?> ReadChangesAsync(long? position, CancellationToken stop) => cluster.AskAsync(
             slot,
             Patience,
-            token => _journal?.ReadChangesAsync(epoch, position, token) ?? Task.FromResult(new JournalPage(null, 0)),
+            token => _journal?.ReadChangesAsync(epoch, position, token) ?? ReadLogAsync(position, token),
             stop);
 
         public Task<IReadOnlyList<CopiedRow>?> ReadRowsAsync(
@@ -113,6 +116,24 @@ internal sealed class FollowedCluster(RegisterClient registers, Func<Configurati
         /// <summary>A store on a slow disk takes up to 3 s to end a page.</summary>
         public Task<ScanPage?> ScanAsync(ScanRequest request, CancellationToken stop) =>
             cluster.AskAsync(slot, 2 * Patience, token => slot.Acceptor.ScanAsync(request, token), stop);
+
+        private async Task<JournalPage> ReadLogAsync(long? position, CancellationToken stop)
+        {
+            if (DatabaseSnapshots.LogOf(slot.Acceptor) is not { } log
+                || (cluster._unlogged.TryGetValue(slot.Incarnation, out var at)
+                    && cluster.Time.GetElapsedTime(at) < LogPause))
+            {
+                return JournalPage.None;
+            }
+
+            var page = await log.ReadChangesAsync(epoch, position, stop);
+            if (!page.HasJournal)
+            {
+                cluster._unlogged[slot.Incarnation] = cluster.Time.GetTimestamp();
+            }
+
+            return page;
+        }
 
         private async Task<IReadOnlyList<CopiedRow>> ReadAsync(IReadOnlyList<RegisterKey> keys, CancellationToken stop)
         {

@@ -110,8 +110,11 @@ internal sealed class Follower(IFollowedCluster cluster, IFollowerTarget target,
     {
         var configuration = pass.Configuration;
         var comparison = positions.Layout == _positions.Layout ? _comparison : null;
-        var nodes = ends.FindAll(end => pass.FindStore(end.Slot).HasJournal);
+        var nodes = ends.FindAll(static end => end.Page.HasJournal);
         var unknown = nodes.FindAll(static end => end.Page.Changes is null);
+
+        // The position in a change log that is off now proves nothing any more.
+        positions = positions.Without(StoresOf(ends.Except(nodes)));
         foreach (var (slot, page) in nodes)
         {
             positions = positions.With(configuration.Incarnations[slot], page.Next);

@@ -27,13 +27,10 @@ internal interface IFollowedCluster
 /// <summary>A store in one epoch. Each method returns null if the store is silent, or has another epoch.</summary>
 internal interface IFollowedStore
 {
-    /// <summary>False for a database. It knows no position, so it can only be compared.</summary>
-    bool HasJournal { get; }
-
     /// <summary>True if it is in this process.</summary>
     bool IsNear { get; }
 
-    /// <inheritdoc cref="IJournaledStore.ReadChangesAsync"/>
+    /// <inheritdoc cref="IJournal.ReadChangesAsync"/>
     Task<JournalPage?> ReadChangesAsync(long? position, CancellationToken stop);
 
     /// <summary>Returns the rows of the first keys, in their order; at least one.</summary>

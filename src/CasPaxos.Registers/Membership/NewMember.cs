@@ -1,4 +1,5 @@
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.ChangeLogs;
 using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Registers.Membership;
@@ -163,6 +164,10 @@ internal sealed class NewMember(ISlotStore store, SlotServers servers) : IDispos
     /// <inheritdoc cref="IRefillableStore.DropFormerAsync" path="/exception"/>
     public Task DropFormerAsync(Configuration current, CancellationToken cancellationToken) =>
         (store as IRefillableStore)?.DropFormerAsync(current, cancellationToken) ?? Task.CompletedTask;
+
+    /// <inheritdoc cref="IChangeLogStore.ResetChangeLogAsync"/>
+    public Task ResetChangeLogAsync(Guid incarnation, bool isWanted, CancellationToken cancellationToken) =>
+        ((IChangeLogStore)store).ResetChangeLogAsync(incarnation, isWanted, cancellationToken);
 
     /// <summary>Allows that the store holds a member that will not serve again, which is then set aside.</summary>
     public void AllowRefill() => _isRefill = true;

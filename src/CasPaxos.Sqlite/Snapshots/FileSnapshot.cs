@@ -79,7 +79,7 @@ internal sealed class FileSnapshot : IStoreSnapshot
         }
     }
 
-    /// <inheritdoc cref="INodeSnapshots.ReadKeysAsync"/>
+    /// <inheritdoc cref="IJournaledSnapshots.ReadKeysAsync"/>
     public async Task<IReadOnlyList<CutRow>> ReadAsync(IReadOnlyList<RegisterKey> keys)
     {
         var (rows, bytes) = (new List<CutRow>(keys.Count), 0L);

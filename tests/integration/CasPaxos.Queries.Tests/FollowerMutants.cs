@@ -15,6 +15,8 @@ internal static class FollowerMutants
             "Follower.cs",
             "static end => end.Page.Changes is null",
             "end => !positions.ByStore.ContainsKey(configuration.Incarnations[end.Slot])"))),
+        ("barrier", new("position-outlasts-change-log", "A database whose log is off keeps its position.", new Patch(
+            "Follower.cs", "positions = positions.Without(StoresOf(ends.Except(nodes)));", ""))),
         ("barrier", new("comparison-skips-ledger", "Erased registers keep their rows.", new Patch(
             "Comparison.cs", "IsInPage(key) && IsCompared(key)", "false"))),
         ("barrier", new("comparison-forgives-silence", "A store that has missed a page counts.", new Patch(

@@ -72,8 +72,8 @@ internal abstract class SqlDialect
     public abstract string Check(ServerSignature server);
 
     /// <summary>Selects the rows of so many keys.</summary>
-    public string Read(int keys) => Select(
-        ColumnsOf(withValues: true),
+    public string Read(int keys, bool withValues = true) => Select(
+        ColumnsOf(withValues),
         $"r.register_key IN (@none{Each(keys, "", static i => $", @k{i}")})",
         limit: null);
 

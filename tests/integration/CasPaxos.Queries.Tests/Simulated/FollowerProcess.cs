@@ -117,13 +117,16 @@ internal sealed class FollowerProcess : IFollowedCluster, IFollowerTarget
 
     private sealed class Store(FollowerProcess process, long epoch, int slot) : IFollowedStore
     {
-        public bool HasJournal => slot >= process._run.Databases;
-
         public bool IsNear => slot == process.PageSize;
 
         public Task<JournalPage?> ReadChangesAsync(long? position, CancellationToken stop) => AskAsync(store =>
         {
-            if (!HasJournal || position is not { } from || from < store.First || from > store.Journal.Count)
+            if (!process._run.HasJournal(slot))
+            {
+                return JournalPage.None;
+            }
+
+            if (position is not { } from || from < store.First || from > store.Journal.Count)
             {
                 return new JournalPage(Changes: null, store.Journal.Count);
             }

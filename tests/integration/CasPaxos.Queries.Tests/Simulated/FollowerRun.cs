@@ -12,6 +12,7 @@ internal sealed class FollowerRun
 
     private readonly SimulatedProcess _director;
     private readonly FollowerProcess?[] _followers = new FollowerProcess?[2];
+    private readonly HashSet<int> _logged = [];
     private int _version = 1;
 
     private FollowerRun(long seed)
@@ -31,7 +32,7 @@ internal sealed class FollowerRun
 
     public ModelTarget Target { get; }
 
-    /// <summary>The slots below this number have no journal.</summary>
+    /// <summary>The slots below this number are databases, whose change logs are off at first.</summary>
     public int Databases { get; }
 
     /// <summary>The share of requests that get no answer.</summary>
@@ -52,6 +53,8 @@ internal sealed class FollowerRun
         var violation = run._director.Play(run.PlayAsync, () => run.Target.Violation ?? run.Crash);
         return (violation, run.Barriers, run.SealedReads, run.Cluster.Configuration.Epoch);
     }
+
+    public bool HasJournal(int slot) => slot >= Databases || _logged.Contains(slot);
 
     private async Task<string?> PlayAsync()
     {
@@ -87,7 +90,7 @@ internal sealed class FollowerRun
         (int Weight, Action Act)[] usual =
         [
             (12, Cluster.Write), (8, () => Cluster.Deliver()), (5, Cluster.Collect), (2, Cluster.CutJournal),
-            (1, Cluster.Reconfigure), (1, () => Down = Random.Next(8)),
+            (Databases > 1 ? 2 : 0, SwitchLog), (1, Cluster.Reconfigure), (1, () => Down = Random.Next(8)),
             (1, () => Random.Pick(_followers)!.Threads.Pause(Random.NextInt64(40_000_000), stopsClock: false)),
             (1, () => Restart(Random.Next(2), Random.Chance(0.1) ? ++_version : _version)),
         ];
@@ -98,6 +101,16 @@ internal sealed class FollowerRun
         {
             Random.Pick(acts)();
             await WaitAsync(pause * Random.NextDouble());
+        }
+    }
+
+    /// <summary>A log that returns may still have its entries, if only the right to read it was missing.</summary>
+    private void SwitchLog()
+    {
+        var slot = Random.Pick<int>([.. Cluster.Configuration.All]);
+        if (!_logged.Remove(slot))
+        {
+            _logged.Add(slot);
         }
     }
 

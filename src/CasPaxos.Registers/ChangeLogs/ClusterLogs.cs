@@ -1,0 +1,141 @@
+using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Cuts;
+using CasPaxos.Registers.Membership;
+using CasPaxos.Registers.Slots;
+
+namespace CasPaxos.Registers.ChangeLogs;
+
+/// <summary>A database whose owner can add a change log. Silos never do, because they run no DDL.</summary>
+internal interface IChangeLogStore
+{
+    /// <summary>Removes the log, or what is left of it. Then creates an empty one, if it is wanted.</summary>
+    /// <exception cref="AcceptorUnavailableException">It may be done in part. A repetition completes it.</exception>
+    /// <exception cref="ClusterException">The database holds another replica, or cannot have a log.</exception>
+    Task ResetChangeLogAsync(Guid incarnation, bool isWanted, CancellationToken cancellationToken);
+}
+
+internal enum ChangeLogState
+{
+    /// <summary>The replica does not answer.</summary>
+    Unknown,
+
+    /// <summary>The replica is no database, or its product has no change log.</summary>
+    Unsupported,
+    Off,
+    On,
+
+    /// <summary>The table is there, but a trigger is missing. Readers treat the log as off.</summary>
+    Incomplete,
+}
+
+/// <summary>The change log of a replica.</summary>
+/// <param name="Slot">The replica.</param>
+/// <param name="Address">Its store.</param>
+/// <param name="State">Its state.</param>
+/// <param name="Problem">Why the state is not known, or not the wanted one; null if it is.</param>
+internal sealed record ReplicaLog(int Slot, string? Address, ChangeLogState State, string? Problem = null);
+
+/// <summary>Shows the change logs of a cluster's replicas, and turns them on and off.</summary>
+/// <param name="registers">The cluster.</param>
+/// <param name="patience">How long a replica may take to answer.</param>
+internal sealed class ClusterLogs(RegisterClient registers, TimeSpan patience)
+{
+    /// <summary>The command that messages name.</summary>
+    public const string Command = "caspaxos cluster change-log";
+
+    /// <summary>The format of the tables and triggers in <c>sql/change-log</c>.</summary>
+    public const int Format = 1;
+
+    /// <summary>The comment on a log's table or schema. Only a log that has it is dropped.</summary>
+    public static readonly string Label = $"CASPaxos change log, format {Format}";
+
+    /// <summary>True if a replica is in a database that can have a log.</summary>
+    public static bool ArePossible(RegisterClient registers) => registers.Configuration is var now
+        && now.All.ToList().Exists(slot => new CutSlot(registers, now, slot).Log is not null);
+
+    public Task<ReplicaLog[]> ReadAsync(CancellationToken stop)
+    {
+        var configuration = registers.Configuration;
+        return Task.WhenAll(configuration.All.ToList().Select(slot => ReadAsync(configuration, slot, stop)));
+    }
+
+    /// <summary>Turns the logs on or off. A log that is on keeps its entries.</summary>
+    /// <remarks>One replica at a time, because its writes wait for the DDL while the others form a quorum.</remarks>
+    /// <param name="isWanted">True to turn them on.</param>
+    /// <param name="findStore">Returns the store at an address, with the owner's login; null if there is none.</param>
+    /// <param name="stop">Stops waiting.</param>
+    public async Task<List<ReplicaLog>> SetAsync(
+        bool isWanted, Func<string, NewMember?> findStore, CancellationToken stop)
+    {
+        var (configuration, logs) = (registers.Configuration, new List<ReplicaLog>());
+        foreach (var slot in configuration.All.ToList())
+        {
+            using var store = findStore(configuration.Members[slot].Address ?? "");
+            logs.Add(await SetAsync(configuration, slot, isWanted, store, stop));
+        }
+
+        return logs;
+    }
+
+    /// <summary>Gives a new member a log if another replica has one.</summary>
+    /// <returns>Its log; null if it needs none.</returns>
+    public async Task<ReplicaLog?> ExtendAsync(NewMember joined, CancellationToken stop)
+    {
+        var (configuration, logs) = (registers.Configuration, await ReadAsync(stop));
+        return Array.Exists(logs, static log => log.State == ChangeLogState.On)
+            && Array.Find(logs, log => log.Address == joined.Address) is { State: not ChangeLogState.Unsupported } own
+            && configuration.All.Contains(own.Slot)
+            ? await SetAsync(configuration, own.Slot, isWanted: true, joined, stop)
+            : null;
+    }
+
+    private async Task<ReplicaLog> ReadAsync(Configuration configuration, int slot, CancellationToken stop)
+    {
+        var member = new CutSlot(registers, configuration, slot);
+        var state = member.Failure is CutException { Problem: CutProblem.TooFewStores }
+            ? ChangeLogState.Unknown
+            : ChangeLogState.Unsupported;
+        if (member.Log is { } log)
+        {
+            state = ChangeLogState.Unknown;
+            await member.TryAsync(
+                async (_, token) => state = await log.LookAsync(configuration.Epoch, token) switch
+                {
+                    { History: not null } => ChangeLogState.On,
+                    { Exists: true } => ChangeLogState.Incomplete,
+                    _ => ChangeLogState.Off,
+                },
+                patience,
+                stop);
+            stop.ThrowIfCancellationRequested();
+        }
+
+        var problem = state == ChangeLogState.Unknown ? member.Failure?.Message : null;
+        return new(slot, configuration.Members[slot].Address, state, problem);
+    }
+
+    private async Task<ReplicaLog> SetAsync(
+        Configuration configuration, int slot, bool isWanted, NewMember? store, CancellationToken stop)
+    {
+        // A replica that does not serve can still lose its log. So can one whose log this login does not see.
+        var found = await ReadAsync(configuration, slot, stop);
+        if (found.State == ChangeLogState.Unsupported || store is null
+            || (isWanted && found.State is ChangeLogState.On or ChangeLogState.Unknown))
+        {
+            return found;
+        }
+
+        try
+        {
+            await store.ResetChangeLogAsync(configuration.Incarnations[slot], isWanted, stop);
+        }
+        catch (Exception failure) when (failure is AcceptorUnavailableException or ClusterException)
+        {
+            return await ReadAsync(configuration, slot, stop) with { Problem = failure.Message };
+        }
+
+        return isWanted
+            ? await ReadAsync(configuration, slot, stop)
+            : new(slot, found.Address, ChangeLogState.Off);
+    }
+}
