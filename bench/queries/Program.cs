@@ -16,7 +16,7 @@ var parts = new Option<Part[]>("--parts")
 };
 var root = new RootCommand("Measures views and projections on three nodes in this process, and Marten on PostgreSQL.")
 {
-    states, seconds, rate, parts,
+    states, seconds, rate, parts, ChangeLogBench.CreateCommand(seconds, rate),
 };
 root.SetAction(async parsed =>
 {

@@ -32,6 +32,8 @@ internal sealed class ReplicaServers(DatabaseAdmin[] servers) : IAsyncDisposable
     /// <summary>The servers that commands name.</summary>
     public int[] Direct { get; set; } = [0, 1, 2];
 
+    public IGrainFactory Grains => _silo!.Services.GetRequiredService<IGrainFactory>();
+
     private IRegisterClient Registers => _silo!.Services.GetRequiredService<IRegisterClient>();
 
     public static async Task<ReplicaServers> StartAsync(DatabaseProduct product, int count)
@@ -146,7 +148,7 @@ internal sealed class ReplicaServers(DatabaseAdmin[] servers) : IAsyncDisposable
     private ISlotStore[] FirstStores() =>
         [.. Enumerable.Range(0, 3).Select(slot => DatabaseStores.Of(OwnerOf(slot), slot, PatientOptions.Acceptors))];
 
-    private void AddService(ISiloBuilder silo)
+    public void AddService(ISiloBuilder silo)
     {
         foreach (var server in Enumerable.Range(0, 3))
         {

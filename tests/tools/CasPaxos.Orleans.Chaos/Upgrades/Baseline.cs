@@ -47,11 +47,16 @@ internal static class Baseline
         return FolderOf(commit);
     }
 
+    /// <summary>Builds the command <c>caspaxos</c> of a commit.</summary>
+    /// <returns>The folder with the program.</returns>
+    public static Task<string> BuildClientAsync(string commit) =>
+        BuildAsync(commit, "client", "client-built", sources: []);
+
     /// <summary>Builds the commands <c>caspaxos</c> and <c>caspaxos-silo</c> of a commit.</summary>
     /// <returns>The folder with its sources.</returns>
     public static async Task<string> BuildCommandsAsync(string commit)
     {
-        await BuildAsync(commit, "client", "client-built", sources: []);
+        await BuildClientAsync(commit);
         await BuildAsync(commit, "silo", "silo-built", sources: []);
         return FolderOf(commit);
     }

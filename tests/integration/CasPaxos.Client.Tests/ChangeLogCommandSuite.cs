@@ -1,0 +1,166 @@
+using CasPaxos.Increments;
+using CasPaxos.Orleans;
+using CasPaxos.Orleans.Chaos;
+using CasPaxos.Registers.Backups;
+using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using static CasPaxos.Client.Tests.ReplicaServers;
+
+namespace CasPaxos.Client.Tests;
+
+/// <summary>The owner turns the change log on and off, beside a silo that has only the rights of a silo.</summary>
+public abstract class ChangeLogCommandSuite(DatabaseProduct product) : IAsyncLifetime
+{
+    private const string Release07 = "562cf8cce747b94b6a52e63b554a804fd5e80df7";
+
+    private static readonly string[] Log = ["cluster", "change-log"];
+
+    private readonly TestScope _scope = new();
+    private readonly RecordingLogger _log = new();
+
+    private string Place => _scope.PathOf("place");
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => _scope.DisposeAsync().AsTask();
+
+    [SkippableFact]
+    public async Task The_command_shows_and_switches_the_logs_and_names_what_it_cannot_do()
+    {
+        await using var cluster = await StartAsync(product, count: 3);
+        Assert.Equal("off off off", await StatesAsync(cluster));
+
+        var denied = await CliProcess.RunAsync(
+            [.. Log, "on", .. Enumerable.Range(0, 3).SelectMany(slot => new[] { "--direct", cluster.LoginOf(slot) })]);
+        await cluster[2].Server.KillAsync();
+        var partial = await cluster.RunAsync([.. Log, "on"]);
+        await cluster[2].Server.RestartAsync();
+        var whole = await cluster.SucceedAsync([.. Log, "on"]);
+
+        Assert.Equal((9, 9), (denied.ExitCode, partial.ExitCode));
+        Assert.Matches("PROBLEM: Replica 0 .*(login that owns|rights CREATE, DROP and TRIGGER)", denied.Text);
+        Assert.Matches("Replica 1 at .*: on\nReplica 2 at .*: unknown\nPROBLEM: Replica 2 .*\nRepeat", partial.Text);
+        Assert.Matches("^(Replica . at .*: on\n){3}$", whole.Text);
+        Assert.Equal(1, (await cluster.RunAsync([.. Log, "yes"])).ExitCode);
+        await cluster.SucceedAsync([.. Log, "off"]);
+        Assert.Equal("off off off", await StatesAsync(cluster));
+    }
+
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task With_the_log_a_bad_write_is_undone_and_a_cluster_is_restored_to_the_moment_before_it()
+    {
+        await using var cluster = await StartAsync(product, count: 4);
+        await StartSiloAsync(cluster, TimeSpan.FromSeconds(1), TimeSpan.FromDays(1));
+        await Eventually.HoldsAsync(() => Task.FromResult(_log.Ids.Contains(2790) && _log.Ids.Contains(2786)));
+        await Eventually.HoldsAsync(async () => (await cluster.RunAsync([.. Log, "on"])).ExitCode == 0);
+        var note = cluster.Grains.GetGrain<ITextNoteGrain>("anna");
+        await cluster[3].SetPasswordAsync(Login, "secret1");
+        var replaced = await cluster.SucceedAsync("cluster", "replace", "--slot", "1", "--with", cluster.OwnerOf(3));
+        cluster.Direct = [0, 2, 3];
+        await IncrementAfterAsync(DateTimeOffset.UtcNow);
+
+        await note.SetAsync("right");
+        await cluster.SucceedAsync("put", "price", "right");
+        var at = BackupCatalog.Format(await IncrementAfterAsync(DateTimeOffset.UtcNow));
+        await note.SetAsync("wrong");
+        await cluster.SucceedAsync("put", "price", "wrong");
+        await IncrementAfterAsync(DateTimeOffset.UtcNow);
+        await cluster.SucceedAsync(
+            "undo", Place, "--at", at, "--grain", "textnote/anna", "--apply", "--save", _scope.PathOf());
+        await cluster[1].QueryAsync("CREATE DATABASE restored");
+        string[] target = ["--direct", cluster[1].ConnectionString("restored")];
+        var restored = await CliProcess.RunAsync(["restore", Place, "--at", at, "--init", .. target]);
+
+        Assert.True(restored.ExitCode == 0, restored.ToString());
+        Assert.Equal("right", (await CliProcess.RunAsync(["get", "price", .. target])).Line);
+        Assert.Equal("right", (await note.GetAsync()).Text);
+        Assert.Contains("has a change log, like the others", replaced.Errors, StringComparison.Ordinal);
+        Assert.Single(_log.Ids, static id => id == 2790);
+        Assert.Contains("change log", (await cluster.SucceedAsync("forget", "--grain", "textnote/anna")).Text);
+        await Eventually.HoldsAsync(async () => (await cluster.RunAsync([.. Log, "off"])).ExitCode == 0);
+        Assert.DoesNotContain("change log", (await cluster.SucceedAsync("forget", "--grain", "textnote/anna")).Text);
+    }
+
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task Without_the_log_bases_follow_their_own_interval_also_if_that_is_the_shorter_one()
+    {
+        await using var cluster = await StartAsync(product, count: 3);
+
+        await StartSiloAsync(cluster, TimeSpan.FromHours(1), TimeSpan.FromSeconds(1));
+
+        await Eventually.HoldsAsync(() => Task.FromResult(_log.Ids.Count(static id => id == 2786) >= 4));
+    }
+
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task Writes_of_release_0_7_are_logged_and_its_refill_leaves_a_replica_without_a_log()
+    {
+        await using var cluster = await StartAsync(product, count: 3);
+        var program = Path.Combine(await Baseline.BuildClientAsync(Release07), "caspaxos-cli.dll");
+        await cluster.SucceedAsync([.. Log, "on"]);
+        await StartSiloAsync(cluster, TimeSpan.FromSeconds(1), TimeSpan.FromDays(1));
+        await IncrementAfterAsync(DateTimeOffset.UtcNow);
+
+        await RunOldAsync("put", "first", "by 0.7");
+        await IncrementAfterAsync(DateTimeOffset.UtcNow);
+        await cluster[1].PromoteAsync();
+        await RunOldAsync("cluster", "refill", "--slot", "1");
+        await RunOldAsync("put", "second", "by 0.7");
+        await IncrementAfterAsync(DateTimeOffset.UtcNow);
+
+        foreach (var key in (string[])["first", "second"])
+        {
+            var shown = await cluster.SucceedAsync("undo", Place, "--key", key, "--show");
+            Assert.Contains("by 0.7", shown.Text, StringComparison.Ordinal);
+        }
+
+        Assert.Equal(0, await cluster[1].CountFormerAsync(Database));
+        Assert.Equal("incomplete on on", await StatesAsync(cluster));
+        await Eventually.HoldsAsync(async () => (await cluster.RunAsync([.. Log, "on"])).ExitCode == 0);
+        Assert.Equal("on on on", await StatesAsync(cluster));
+
+        Task RunOldAsync(params string[] arguments) => Processes.RunAsync(Processes.Command(
+            "dotnet",
+            [
+                program, .. arguments, "--timeout", "60",
+                .. cluster.Direct.SelectMany(server => new[] { "--direct", cluster.OwnerOf(server) }),
+            ]));
+    }
+
+    private static async Task<string> StatesAsync(ReplicaServers cluster) => string.Join(
+        ' ',
+        (await cluster.RunAsync([.. Log, "--json"])).Json.GetProperty("replicas").EnumerateArray()
+            .Select(static replica => replica.GetProperty("state").GetString()).Order(StringComparer.Ordinal));
+
+    private Task StartSiloAsync(ReplicaServers cluster, TimeSpan increments, TimeSpan bases) =>
+        cluster.StartSiloAsync(silo =>
+        {
+            cluster.AddService(silo);
+            silo.Services.AddSingleton<ILoggerProvider>(_log);
+            silo.AddCasPaxosGrainStorageAsDefault().AddCasPaxos(options =>
+                (options.ContinuousBackup, options.ContinuousBackupInterval, options.BackupInterval) =
+                    (Place, increments, bases));
+        });
+
+    /// <summary>Waits for an increment that was taken after a time, and returns its moment.</summary>
+    private async Task<DateTimeOffset> IncrementAfterAsync(DateTimeOffset time)
+    {
+        using var store = new ChainStore(new FolderStorage(Directory.CreateDirectory(Place).FullName));
+        var found = await Eventually.ReachedAsync(
+            async () => new ChainFolder(await store.ListAsync("", default)).Restorable
+                .FirstOrDefault(file => file.Parent is not null && file.Moment > time.AddMilliseconds(500)),
+            static file => file is not null);
+        return found!.Moment;
+    }
+}
+
+public sealed class ChangeLogCommandOnPostgres() : ChangeLogCommandSuite(DatabaseProduct.Postgres);
+
+[Trait("Category", "Slow")]
+public sealed class ChangeLogCommandOnMariaDb() : ChangeLogCommandSuite(DatabaseProduct.MariaDb);
+
+[Trait("Category", "Slow")]
+public sealed class ChangeLogCommandOnMySql() : ChangeLogCommandSuite(DatabaseProduct.MySql);
