@@ -1,5 +1,4 @@
 using CasPaxos.Increments;
-using CasPaxos.Orleans;
 using CasPaxos.Orleans.Chaos;
 using CasPaxos.Registers.Backups;
 using CasPaxos.Testing;
@@ -10,7 +9,9 @@ using static CasPaxos.Client.Tests.ReplicaServers;
 namespace CasPaxos.Client.Tests;
 
 /// <summary>The owner turns the change log on and off, beside a silo that has only the rights of a silo.</summary>
+#pragma warning disable CA1001 // xUnit calls DisposeAsync.
 public abstract class ChangeLogCommandSuite(DatabaseProduct product) : IAsyncLifetime
+#pragma warning restore CA1001
 {
     private const string Release07 = "562cf8cce747b94b6a52e63b554a804fd5e80df7";
 

@@ -1,4 +1,3 @@
-using CasPaxos.Shop;
 using CasPaxos.Testing;
 using CasPaxos.Testing.Databases;
 using Microsoft.EntityFrameworkCore;

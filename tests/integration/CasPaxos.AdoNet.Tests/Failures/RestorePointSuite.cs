@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Text;
-using CasPaxos.Changes;
 using CasPaxos.Following;
 using CasPaxos.Increments;
 using CasPaxos.Registers;
@@ -128,7 +127,7 @@ public abstract class RestorePointSuite(FailingServers servers) : FailureSuite(s
         };
     }
 
-    private Task SetAsync(bool isWanted) => Eventually.ReachedAsync(
+    private Task<List<ReplicaLog>> SetAsync(bool isWanted) => Eventually.ReachedAsync(
         () => new ClusterLogs(_registers, TimeSpan.FromMinutes(1))
             .SetAsync(isWanted, _cluster.Members.FindNew, default),
         logs => logs.TrueForAll(log => log.State == (isWanted ? ChangeLogState.On : ChangeLogState.Off)));
