@@ -110,11 +110,11 @@ public abstract class ChangeLogCommandSuite(DatabaseProduct product) : IAsyncLif
         await cluster[1].PromoteAsync();
         await RunOldAsync("cluster", "refill", "--slot", "1");
         await RunOldAsync("put", "second", "by 0.7");
-        await IncrementAfterAsync(DateTimeOffset.UtcNow);
+        var at = BackupCatalog.Format(await IncrementAfterAsync(DateTimeOffset.UtcNow));
 
         foreach (var key in (string[])["first", "second"])
         {
-            var shown = await cluster.SucceedAsync("undo", Place, "--key", key, "--show");
+            var shown = await cluster.SucceedAsync("undo", Place, "--at", at, "--key", key, "--show");
             Assert.Contains("by 0.7", shown.Text, StringComparison.Ordinal);
         }
 

@@ -16,6 +16,9 @@ internal static class Baseline
     private const string Project = "tests/tools/CasPaxos.Orleans.Chaos";
     private const string Application = $"{Project}.Application";
 
+    /// <summary>Tests that run side by side must not build into one folder at once.</summary>
+    private static readonly SemaphoreSlim Turn = new(1);
+
     /// <summary>The latest one comes first.</summary>
     public static IEnumerable<Release> Releases => ReadLines("release").Reverse()
         .Select(static words => new Release(words[1], int.Parse(words[2], CultureInfo.InvariantCulture)));
@@ -71,9 +74,22 @@ internal static class Baseline
         File.ReadLines(Checkout.PathOf(Project, "Upgrades", "baseline.txt"))
             .Select(static line => line.Split(' ')).Where(words => words[0] == role);
 
+    private static async Task<string> BuildAsync(string commit, string project, string marker, string[] sources)
+    {
+        await Turn.WaitAsync();
+        try
+        {
+            return await BuildAloneAsync(commit, project, marker, sources);
+        }
+        finally
+        {
+            Turn.Release();
+        }
+    }
+
     /// <param name="marker">The file that says from which sources the project was built.</param>
     /// <param name="sources">Files of this checkout that take the place of the project's own.</param>
-    private static async Task<string> BuildAsync(string commit, string project, string marker, string[] sources)
+    private static async Task<string> BuildAloneAsync(string commit, string project, string marker, string[] sources)
     {
         var folder = FolderOf(commit);
         var (built, text) = (Path.Combine(folder, marker), string.Concat(sources.Select(File.ReadAllText)));
