@@ -4,7 +4,6 @@ using CasPaxos.Registers.Backups;
 using CasPaxos.Shop;
 using CasPaxos.Testing;
 using Microsoft.EntityFrameworkCore;
-using Orleans.Storage;
 
 namespace CasPaxos.Bench;
 
