@@ -8,9 +8,16 @@ internal static class MachineChecks
 {
     private const long FreeBytesMin = 1024 * 1024 * 1024;
 
-    public static Finding Replicas(ClusterFacts facts)
+    /// <summary>A caveat is only a note, because it is inferred, and scripts rely on the exit code.</summary>
+    public static Finding Replicas(ClusterFacts facts) => Quorum(facts.Status) with
     {
-        var status = facts.Status;
+        Note = ClusterFacts.Join(" ", facts.Status.Slots.Where(static slot => slot.Caveat is not null)
+            .GroupBy(static slot => slot.Caveat, static slot => slot.Slot)
+            .Select(static same => $"Slot {string.Join(", ", same)}: {same.Key}")),
+    };
+
+    private static Finding Quorum(ServiceStatus status)
+    {
         var problems = StatusCommand.DescribeProblems(status.Slots).Concat(status.Slots
             .Where(static slot => slot is { Serves: true, Store.Warning: not null })
             .Select(static slot => $"Slot {slot.Slot}: {slot.Store!.Warning}"));

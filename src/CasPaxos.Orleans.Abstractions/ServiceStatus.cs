@@ -96,6 +96,7 @@ public sealed record ServiceStatus
                 Problem = slot.Serves ? null : PublicProblems.NotServing,
                 Store = slot.Store?.WithoutPlaces(),
                 Warning = slot.Warning is null ? null : "It needs attention. An admin can see why.",
+                Caveat = slot.Caveat is null ? null : "A restart of its server may stop it. An admin can see why.",
                 Acceptors = [.. slot.Acceptors.Select(acceptor => acceptor with { Silo = null })],
             }),
         ],

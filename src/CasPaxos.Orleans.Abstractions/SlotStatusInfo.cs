@@ -39,11 +39,16 @@ public sealed partial record SlotStatusInfo(
     [Id(9)]
     internal string? Warning { get; init; }
 
+    /// <inheritdoc cref="SlotStatus.Caveat"/>
+    [Id(10)]
+    internal string? Caveat { get; init; }
+
     internal static SlotStatusInfo Of(int slot, SlotStatus status) =>
         new(slot, status.Problem, status.Epoch, status.Floor?.ToString(), status.VersionFloor, status.RowsEstimate, [])
         {
             Store = StoreStatusInfo.Of(status.Store),
             Version = status.Version,
             Warning = status.Warning,
+            Caveat = status.Caveat,
         };
 }

@@ -6,6 +6,9 @@ namespace CasPaxos.Postgres;
 /// <summary>Connections to one database. Each is set up and verified once, before its first use.</summary>
 internal abstract class ConnectionPool : IDisposable
 {
+    /// <summary>A pool closes the connections that a burst has left over after this time, except for one.</summary>
+    public static readonly TimeSpan SurplusIdleMax = TimeSpan.FromSeconds(10);
+
     /// <summary>Takes a connection.</summary>
     public abstract ValueTask<NpgsqlConnection> TakeAsync(CancellationToken cancellationToken);
 
@@ -40,9 +43,36 @@ internal abstract class ConnectionPool : IDisposable
         {
             { Fallback: { } next } => new Either(
                 Open(database with { Fallback = null }, options, verify), Open(next, options, verify)),
-            { DataSource: null, LoginOf: null } => new Owned(Connections.Open(database, options, verify)),
-            _ => new HeldConnections(database, options, verify),
+            { DataSource: null, LoginOf: null } =>
+                new Lending(new Owned(Connections.Open(database, options, verify)), options.ConnectTimeout),
+            _ => new Lending(new HeldConnections(database, options, verify), options.ConnectTimeout),
         };
+
+    /// <summary>Waits for a connection in use if the server takes no further one.</summary>
+    private sealed class Lending(ConnectionPool pool, TimeSpan timeout) : ConnectionPool
+    {
+        private readonly ConnectionLoans _loans = new(
+            static failure => failure is PostgresException { SqlState: PostgresErrorCodes.TooManyConnections });
+
+        private readonly Func<CancellationToken, ValueTask<NpgsqlConnection>> _takeAsync = pool.TakeAsync;
+
+        public override ValueTask<NpgsqlConnection> TakeAsync(CancellationToken cancellationToken) =>
+            _loans.TakeAsync(_takeAsync, timeout, cancellationToken);
+
+        public override async ValueTask GiveBackAsync(NpgsqlConnection connection)
+        {
+            try
+            {
+                await pool.GiveBackAsync(connection);
+            }
+            finally
+            {
+                _loans.Returned();
+            }
+        }
+
+        public override void Dispose() => pool.Dispose();
+    }
 
     /// <summary>The driver's pool.</summary>
     private sealed class Owned(NpgsqlDataSource source) : ConnectionPool

@@ -9,6 +9,11 @@ namespace CasPaxos.Postgres;
 /// </summary>
 internal static partial class Connections
 {
+    /// <summary>The advice for a connection string that Npgsql cannot read.</summary>
+    public const string OtherProducts =
+        "For MariaDB or MySQL, begin it with 'Invariant=MySql.Data.MySqlConnector;', and for SQL Server with " +
+        "'Invariant=Microsoft.Data.SqlClient;'.";
+
     /// <summary>The driver's upper limit.</summary>
     private const int PoolSizeMax = 1024;
 
@@ -27,8 +32,7 @@ internal static partial class Connections
             // No inner exception: its message may quote the string, which may contain a password.
             throw new ArgumentException(
                 $"The {what} of replica {slot} cannot be read by PostgreSQL's driver: {Explain(connectionString)}. " +
-                "For MariaDB or MySQL, begin it with 'Invariant=MySql.Data.MySqlConnector;', and for SQL Server " +
-                "with 'Invariant=Microsoft.Data.SqlClient;'.",
+                OtherProducts,
                 nameof(connectionString));
         }
 
@@ -181,7 +185,14 @@ internal static partial class Connections
     {
         // Each user has a limit of its own, so that they can share a pool: see SharedConnections.
         settings.MaxPoolSize = verified ? PoolSizeMax : options.ConnectionsMax;
-        settings.MinPoolSize = 0;
+        settings.MinPoolSize = 1; // The driver opens none for this, but does not close the last one.
+        if (!settings.ShouldSerialize("Connection Idle Lifetime")
+            && !settings.ShouldSerialize("Connection Pruning Interval"))
+        {
+            (settings.ConnectionIdleLifetime, settings.ConnectionPruningInterval) =
+                (WholeSeconds(ConnectionPool.SurplusIdleMax), 2);
+        }
+
         settings.Pooling = true;
         settings.Multiplexing = false; // Multiplexed batches would share implicit transactions.
         settings.Enlist = false; // An ambient transaction would delay the commit until after the reply.

@@ -39,7 +39,8 @@ internal sealed class HeldConnections : ConnectionPool
         }
 
         var idleMax = database.DataSource is null ? OwnIdleMax : BorrowedIdleMax;
-        _pruning = TimeProvider.System.CreateDetachedTimer(_ => CloseIdle(idleMax), state: null, idleMax, idleMax / 2);
+        var period = BorrowedIdleMax / 2;
+        _pruning = TimeProvider.System.CreateDetachedTimer(_ => CloseIdle(idleMax), state: null, period, period);
     }
 
     public override async ValueTask<NpgsqlConnection> TakeAsync(CancellationToken cancellationToken)
@@ -132,7 +133,11 @@ internal sealed class HeldConnections : ConnectionPool
         List<(NpgsqlConnection Connection, long Since)> old;
         lock (_gate)
         {
-            old = [.. _idle.TakeWhile(one => Stopwatch.GetElapsedTime(one.Since) >= age)];
+            old =
+            [
+                .. _idle.TakeWhile((one, index) => Stopwatch.GetElapsedTime(one.Since) is var idle
+                    && (idle >= age || (idle >= SurplusIdleMax && index < _idle.Count - 1))),
+            ];
             _idle.RemoveRange(0, old.Count);
         }
 

@@ -10,14 +10,16 @@ namespace CasPaxos.Postgres;
 /// An acceptor that stores its registers as rows of one PostgreSQL database. The acceptor rule is a function in the
 /// database. A batch is one call of it, one round trip and one commit (rules 2 and 3). Safe for concurrent use.
 /// </summary>
-public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDisposable, IAsyncDisposable
+public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDiskAcceptor, IDisposable, IAsyncDisposable
 {
     private readonly PostgresAcceptorOptions _options;
     private readonly string _place;
     private readonly SlotServers _servers;
     private readonly SharedConnections _connections;
     private readonly SnapshotSet _snapshots;
+    private readonly LockMemory _locks = new();
     private ConnectionLane _lane;
+    private bool? _isPatroni;
     private int _disposed;
 
     /// <summary>Creates an acceptor for a slot. It connects when the first request arrives.</summary>
@@ -58,6 +60,12 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDisposable, 
 
     ISnapshotStore ISnapshotSource.Snapshots => _snapshots;
 
+    bool IDiskAcceptor.IsCold => false;
+
+    bool IDiskAcceptor.IsLocked => _locks.IsLocked;
+
+    TimeSpan IDiskAcceptor.ScanDebt => TimeSpan.Zero;
+
     /// <inheritdoc/>
     /// <exception cref="ArgumentException">The batch is empty, or mixes lanes or epochs.</exception>
     public async Task<IReadOnlyList<AcceptorReply>> AskAsync(
@@ -82,12 +90,18 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDisposable, 
             // One call is malformed, and the others must not fail because of it.
             return batch.Count == 1
                 ? [new AcceptorReply.Denied(refusal.Message)]
-                : await AskEachAsync(batch, cancellationToken);
+                : await SingleCalls.AskEachAsync(this, batch, cancellationToken);
         }
         catch (AcceptorUnavailableException failure)
             when (failure.InnerException is PostgresException { SqlState: PostgresErrorCodes.DiskFull })
         {
             _connections.WriteProbe.NoteFullDisk(failure);
+            throw;
+        }
+        catch (AcceptorUnavailableException failure)
+            when (failure.InnerException is PostgresException { SqlState: PostgresErrorCodes.LockNotAvailable })
+        {
+            _locks.Note();
             throw;
         }
         finally
@@ -97,37 +111,6 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDisposable, 
                 _connections.Marks.Written();
             }
         }
-    }
-
-    /// <summary>
-    /// Sends the calls of a batch one by one, after the batch was rolled back. If one fails, the calls before it have
-    /// taken effect, so only this call is reported as failed. The calls after it are not sent.
-    /// </summary>
-    private async Task<IReadOnlyList<AcceptorReply>> AskEachAsync(
-        IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken)
-    {
-        var replies = new List<AcceptorReply>(batch.Count);
-        AcceptorUnavailableException? trouble = null;
-        foreach (var call in batch)
-        {
-            if (trouble is not null)
-            {
-                replies.Add(new AcceptorReply.Failed(MayHaveTakenEffect: false, trouble.Message));
-                continue;
-            }
-
-            try
-            {
-                replies.AddRange(await AskAsync([call], cancellationToken));
-            }
-            catch (AcceptorUnavailableException failure) when (replies.Count > 0)
-            {
-                trouble = failure;
-                replies.Add(new AcceptorReply.Failed(failure.MayHaveTakenEffect, failure.Message));
-            }
-        }
-
-        return replies;
     }
 
     /// <inheritdoc/>
@@ -204,6 +187,7 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDisposable, 
             return new SlotStatus(problem, epoch, floors?.Ballot, floors?.Version, facts?.RowsEstimate)
             {
                 Slot = Identity.Slot,
+                Caveat = problem is null && await IsPatroniAsync(cancellationToken) ? ManagedServers.Patroni : null,
                 Warning = problem is null
                     ? _connections.WriteProbe.Warning ?? await _connections.Marks.FindWarningAsync()
                     : null,
@@ -249,6 +233,22 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDisposable, 
         connection => new NpgsqlCommand(DatabaseFacts.Query, connection),
         reader => DatabaseFacts.ReadAsync(reader, CancellationToken.None),
         cancellationToken);
+
+    /// <summary>Asks only once. A login that may not see the settings has a replica that serves all the same.</summary>
+    private async Task<bool> IsPatroniAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            return _isPatroni ??= await RunAsync(
+                static connection => new NpgsqlCommand(ManagedServers.PatroniQuery, connection),
+                ManagedServers.IsPatroniAsync,
+                cancellationToken);
+        }
+        catch (AcceptorUnavailableException failure) when (PostgresFailures.IsMissingRight(failure.InnerException))
+        {
+            return _isPatroni ??= false;
+        }
+    }
 
     private Task<bool> ProveWriteAsync() => RunAsync(
         connection => new NpgsqlCommand("SELECT caspaxos.prove_write($1)", connection)

@@ -132,9 +132,11 @@ internal sealed class PostgresSlotStore : IRefillableStore
 
         // An init must find this before it writes to any slot. A member may still answer reads.
         var readOnly = server.IsReadOnly ? $"it is read-only. {ServerFacts.ReadOnlyRemedy}" : null;
-        problem ??= identity is { Complete: true } ? null : readOnly;
+        var isNew = server.Problem is null && identity is not { Complete: true };
+        problem ??= isNew ? readOnly ?? await ManagedServers.FindProblemAsync(connection, deadline) : null;
         return facts with
         {
+            Caveat = isNew ? await ManagedServers.FindCaveatAsync(connection, deadline) : null,
             Problem = problem is null ? null : $"{_place}: {problem}",
             ServerProblem = server.Problem ?? readOnly,
             Server = server.Name,

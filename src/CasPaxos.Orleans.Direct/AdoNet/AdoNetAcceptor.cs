@@ -12,13 +12,14 @@ namespace CasPaxos.Orleans.Direct.AdoNet;
 /// <see cref="OptimisticReplica"/> has its rules. Safe for concurrent use.
 /// </summary>
 #pragma warning disable CA2213 // The semaphores have no handles, and late callers still use them.
-internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness, IDisposable
+internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness, IDiskAcceptor, IDisposable
 {
     /// <summary>The bytes that a row needs in a command, besides its key and its record.</summary>
     private const int RowBytes = 256;
 
     private readonly OptimisticReplica _replica = new(TimeProvider.System, NewGeneration);
     private readonly WriteProbe _probe = new(TimeProvider.System);
+    private readonly LockMemory _locks = new();
     private readonly SemaphoreSlim _scanRoom = new(PostgresAcceptorOptions.ScanConnectionsMax);
     private readonly SemaphoreSlim _markRoom = new(2);
     private readonly SemaphoreSlim _witnessRoom = new(2);
@@ -57,6 +58,12 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
 
     public ISnapshotStore Snapshots => _snapshots;
 
+    public bool IsCold => false;
+
+    public bool IsLocked => _locks.IsLocked;
+
+    public TimeSpan ScanDebt => TimeSpan.Zero;
+
     /// <summary>Never 0, which stands for no generation in a read.</summary>
     public static long NewGeneration() => BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) | 1;
 
@@ -77,6 +84,12 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
             when (_dialect.IsFull(AdoNetDriver.NumberOf(failure.InnerException)))
         {
             _probe.NoteFullDisk(failure);
+            throw;
+        }
+        catch (AcceptorUnavailableException failure)
+            when (_dialect.IsLockTimeout(AdoNetDriver.NumberOf(failure.InnerException)))
+        {
+            _locks.Note();
             throw;
         }
         finally
@@ -244,6 +257,7 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
         return new(Problem: null, configuration?.Epoch, floors.Ballot, floors.Version, server.RowsEstimate)
         {
             Slot = _identity.Slot,
+            Caveat = server.Caveat,
         };
     }
 

@@ -129,6 +129,7 @@ internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetL
             Problem = problem is null ? null : $"{Place}: {problem}",
             ProblemMayPass = server.Unsuitable is null,
             ServerProblem = server.Problem,
+            Caveat = server.Caveat,
             Server = server.Name,
             Store = $"{server.Name}, database {server.Database}",
             Identity = HeadGuard.IdentityOf(head, server),

@@ -31,6 +31,8 @@ internal sealed partial class RedactingAcceptor(int slot, IAcceptor acceptor, IL
 
     public bool IsCold => acceptor is IDiskAcceptor { IsCold: true };
 
+    public bool IsLocked => acceptor is IDiskAcceptor { IsLocked: true };
+
     public TimeSpan ScanDebt => IDiskAcceptor.DebtOf(acceptor);
 
     /// <summary>Those of the store itself. Only operators see their failures, so these keep their details.</summary>

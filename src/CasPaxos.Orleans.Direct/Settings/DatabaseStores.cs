@@ -79,7 +79,7 @@ internal static class DatabaseStores
         try
         {
             var database = describe();
-            return new(database, slot, AdoNetLimits.Of(limits, database.ConnectTimeout));
+            return new(database, slot, AdoNetLimits.Of(limits, database));
         }
         catch (ArgumentException wrong)
         {

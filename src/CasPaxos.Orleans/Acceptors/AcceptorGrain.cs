@@ -67,7 +67,7 @@ internal abstract class AcceptorGrain(
                 Summaries.Shorten(calls[i].Key, calls[i].Request, replies[i], SummarizedBytesMin));
         }
 
-        return new(nonce, messages, served.IsCold, served.ScanDebt);
+        return new(nonce, messages, served.IsCold, served.ScanDebt, served.IsLocked);
     }
 
     public async Task<Answer<ScanPageMessage>> ScanAsync(Guid nonce, ScanRequestMessage request)

@@ -33,11 +33,16 @@ internal sealed class AcceptorGrainProxy(
     private readonly TimeSpan _storeTimeout = TimeSpan.FromSeconds(Math.Max(10, timeout.TotalSeconds));
 
     private readonly RemoteDisk _disk = new();
+    private readonly LockMemory _locks = new();
     private volatile bool _isNear;
 
     public bool IsNear => _isNear;
 
     public bool IsCold => _disk.IsCold;
+
+    /// <summary>The batches may have gone to the grain on another silo, on this one, or past it.</summary>
+    public bool IsLocked => _locks.IsLocked || findLocal?.Invoke()?.IsLocked == true
+        || bypass?.Store?.Acceptor is IDiskAcceptor { IsLocked: true };
 
     public TimeSpan ScanDebt => findLocal?.Invoke()?.ScanDebt ?? _disk.ScanDebt;
 
@@ -248,6 +253,10 @@ internal sealed class AcceptorGrainProxy(
         if (answer.Nonce == nonce && answer.IsCold is { } isCold)
         {
             _disk.Note(isCold, answer.ScanDebt);
+            if (answer.IsLocked)
+            {
+                _locks.Note();
+            }
         }
 
         return answer.Nonce == nonce

@@ -48,7 +48,8 @@ internal readonly record struct Answer<T>(
     [property: Id(0)] Guid Nonce,
     [property: Id(1)] T Value,
     [property: Id(2)] bool? IsCold = null,
-    [property: Id(3)] TimeSpan ScanDebt = default);
+    [property: Id(3)] TimeSpan ScanDebt = default,
+    [property: Id(4)] bool IsLocked = false);
 
 /// <summary>The silo of an acceptor grain, or null if there is none, and the state of its slot's store.</summary>
 [GenerateSerializer, Immutable, Alias("caspaxos.AcceptorDescription")]
@@ -61,7 +62,8 @@ internal sealed record AcceptorDescription(
     [property: Id(5)] long? RowsEstimate,
     [property: Id(6)] StoreStatusInfo? Store = null,
     [property: Id(7)] string? Version = null,
-    [property: Id(8)] string? Warning = null)
+    [property: Id(8)] string? Warning = null,
+    [property: Id(9)] string? Caveat = null)
 {
     public static AcceptorDescription Of(SlotStatus status, SiloAddress? silo) => new(
         silo?.ToString(),
@@ -72,7 +74,8 @@ internal sealed record AcceptorDescription(
         status.RowsEstimate,
         StoreStatusInfo.Of(status.Store),
         status.Version,
-        status.Warning);
+        status.Warning,
+        status.Caveat);
 
     public SlotStatusInfo ToStatus(int slot, int shard) =>
         new(slot, Problem, Epoch, Floor, VersionFloor, RowsEstimate, [new(shard, Silo, Silo is not null, false)])
@@ -80,5 +83,6 @@ internal sealed record AcceptorDescription(
             Store = Store,
             Version = Version,
             Warning = Warning,
+            Caveat = Caveat,
         };
 }

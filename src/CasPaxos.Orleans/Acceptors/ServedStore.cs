@@ -25,6 +25,8 @@ internal sealed class ServedStore
 
     public bool IsCold => Store.Acceptor is IDiskAcceptor { IsCold: true };
 
+    public bool IsLocked => Store.Acceptor is IDiskAcceptor { IsLocked: true };
+
     public TimeSpan ScanDebt => IDiskAcceptor.DebtOf(Store.Acceptor);
 
     public NoticeBoard Notices { get; } = new(TimeProvider.System);

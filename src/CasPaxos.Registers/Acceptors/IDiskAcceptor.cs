@@ -1,6 +1,6 @@
 namespace CasPaxos.Registers.Acceptors;
 
-/// <summary>An acceptor that knows whether its rows are cached. Only the speed depends on it.</summary>
+/// <summary>An acceptor that knows what its store waits for. Only speed and timeouts depend on it.</summary>
 internal interface IDiskAcceptor
 {
     /// <summary>True if its reads often wait for the disk, as far as its latest answers show.</summary>
@@ -8,6 +8,9 @@ internal interface IDiskAcceptor
 
     /// <summary>How long periodic jobs should still rest, because scans have had their share of the disk.</summary>
     TimeSpan ScanDebt { get; }
+
+    /// <summary>True if its database runs, but somebody else has locked the tables, as a dump does.</summary>
+    bool IsLocked => false;
 
     static TimeSpan DebtOf(IAcceptor acceptor) => (acceptor as IDiskAcceptor)?.ScanDebt ?? TimeSpan.Zero;
 }

@@ -16,6 +16,8 @@ internal sealed class IntroducingAcceptor(IAcceptor acceptor, Func<Configuration
 
     public bool IsCold => acceptor is IDiskAcceptor { IsCold: true };
 
+    public bool IsLocked => acceptor is IDiskAcceptor { IsLocked: true };
+
     public TimeSpan ScanDebt => IDiskAcceptor.DebtOf(acceptor);
 
     public IAcceptor Inner => acceptor;

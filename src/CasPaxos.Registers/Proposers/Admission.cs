@@ -215,10 +215,10 @@ internal sealed class Admission
 
     /// <summary>
     /// Returns how long a provider waits for a quorum that answers nothing. Cold stores may need up to 8 s for a batch,
-    /// so they get longer as long as they have not failed.
+    /// so they get longer as long as they have not failed. Locked tables are no outage, so they get all the time.
     /// </summary>
-    public TimeSpan FindSilenceMax() => NeedsColdSlots() && HasQuorumOf(static slot => slot.IsWell)
-        ? 2 * Deadline.SilenceMax
+    public TimeSpan FindSilenceMax() => WaitsForLocks() ? Deadline.BusyMax
+        : NeedsColdSlots() && HasQuorumOf(static slot => slot.IsWell) ? 2 * Deadline.SilenceMax
         : Deadline.SilenceMax;
 
     /// <summary>True if the slots that answer are a quorum.</summary>
@@ -235,6 +235,9 @@ internal sealed class Admission
 
         return configuration.IsReadQuorum(counted);
     }
+
+    private bool WaitsForLocks() => _members.Slots.Any(static slot => slot?.Disk?.IsLocked == true)
+        && HasQuorumOf(static slot => slot.IsWell || slot.Disk?.IsLocked == true);
 
     private bool NeedsColdSlots()
     {

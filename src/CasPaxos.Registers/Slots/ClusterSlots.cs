@@ -66,7 +66,8 @@ internal static class ClusterSlots
             await StepAsync(() => store.CompleteAsync(configuration, cancellationToken), init, cancellationToken);
         }
 
-        return (configuration, [.. warnings]);
+        var caveats = from slot in slots where slot.Caveat is not null select $"{slot.Place}: {slot.Caveat}";
+        return (configuration, [.. warnings, .. caveats]);
     }
 
     /// <summary>Finds the newest configuration and prepares to ask every slot.</summary>

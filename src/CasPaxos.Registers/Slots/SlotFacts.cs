@@ -37,6 +37,9 @@ internal sealed partial record SlotFacts(int Slot, string Place)
     /// </summary>
     public string? ServerProblem { get; init; }
 
+    /// <inheritdoc cref="SlotStatus.Caveat"/>
+    public string? Caveat { get; init; }
+
     /// <summary>True if the store answers, but refuses this process. Only an operator can help.</summary>
     public bool IsRefusing { get; init; }
 

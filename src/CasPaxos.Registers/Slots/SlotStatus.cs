@@ -29,4 +29,7 @@ public sealed partial record SlotStatus(
 
     /// <summary>What needs attention although the slot serves; null if nothing does.</summary>
     internal string? Warning { get; init; }
+
+    /// <summary>Why an ordinary restart of its server may stop the slot; null if nothing suggests that.</summary>
+    internal string? Caveat { get; init; }
 }

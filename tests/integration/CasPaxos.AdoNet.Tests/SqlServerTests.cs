@@ -12,9 +12,11 @@ public sealed class SqlServerTests
     private static readonly string[] Healthy =
         ["db0", "app", "fork", "2027-01-01", "DISABLED", "ON", "READ_WRITE", "11", "1", "2", "3", "-7"];
 
-    public static TheoryData<string> Statements =>
+    public static TheoryData<string> Statements => [Dialect.Schema, .. Commands];
+
+    public static string[] Commands =>
     [
-        Dialect.Schema, Dialect.CreateHead, Dialect.RaiseMark, Dialect.Hear, Dialect.Recall, Dialect.Flush,
+        Dialect.CreateHead, Dialect.RaiseMark, Dialect.Hear, Dialect.Recall, Dialect.Flush,
         Dialect.Rollback, Dialect.Read(0), Dialect.Read(2), Dialect.Scan(10, withValues: true),
         Dialect.Scan(10, withValues: false), Dialect.Write(1), Dialect.Write(3), Dialect.ReplaceHead(0),
         Dialect.ReplaceHead(2), SqlServerDialect.Facts, SqlDialect.AnyRows, Dialect.TableNames, Dialect.Rename("old"),
@@ -68,6 +70,25 @@ public sealed class SqlServerTests
 
         Assert.Null(SqlServerDialect.ToState(Healthy).Problem);
         Assert.Contains(remedy, SqlServerDialect.ToState(facts).Problem);
+    }
+
+    [Fact]
+    public void Containers_whose_names_are_cut_to_the_same_one_are_different_servers()
+    {
+        string[] other = [.. Healthy];
+        other[3] = "2027-01-02";
+
+        Assert.NotEqual(SqlServerDialect.ToState(Healthy).Name, SqlServerDialect.ToState(other).Name);
+        Assert.Equal("db0 2027-01-01 1 2 3", SqlServerDialect.ToState(Healthy).Start); // The head stores it.
+    }
+
+    [Fact]
+    public void A_write_outwaits_the_deadlock_monitor_and_its_caller_outwaits_the_write()
+    {
+        var database = new AdoNetDatabase(AdoNetDriver.Find("Microsoft.Data.SqlClient"), "Server=db0;Database=app");
+
+        Assert.Contains("SET LOCK_TIMEOUT 6000;", Dialect.Write(1));
+        Assert.Equal(TimeSpan.FromSeconds(8), AdoNetLimits.Of(new(), database).AnswerTimeout);
     }
 
     [Fact]

@@ -110,7 +110,8 @@ public sealed class PostgresServer : ITestServer, IAsyncDisposable, ILeftover
             await StopAsync();
         }
 
-        var start = Processes.AsPostgresInto(_folder.Log, "postgres", "-D", _folder.Data, "-p", $"{Port}");
+        var start = Processes.AsPostgresInto(
+            _folder.Log, "postgres", ["-D", _folder.Data, "-p", $"{Port}", .. _options.Arguments]);
         foreach (var (name, value) in _options.Disk?.EnvironmentFor(_folder.Data) ?? [])
         {
             start.Environment[name] = value;

@@ -6,6 +6,9 @@ public sealed record PostgresServerOptions
     /// <summary>Settings for postgresql.conf. They replace the settings of the test harness.</summary>
     public IReadOnlyDictionary<string, string> Settings { get; init; } = new Dictionary<string, string>();
 
+    /// <summary>Further arguments on the server's command line.</summary>
+    public IReadOnlyList<string> Arguments { get; init; } = [];
+
     /// <summary>
     /// Creates a small file system for the data, so that a test can fill it. The value is its size in bytes. This needs
     /// the right to mount a file system. An empty server needs about 40 MB. Null for a normal folder.

@@ -8,19 +8,17 @@ namespace CasPaxos.Orleans.Direct.AdoNet;
 /// <param name="ConnectionsMax">The most batches in flight.</param>
 internal sealed record AdoNetLimits(TimeSpan ConnectTimeout, TimeSpan AnswerTimeout, int ConnectionsMax)
 {
-    /// <summary>A batch takes several round trips, and may wait for a backup and for a lock.</summary>
-    private static readonly TimeSpan AnswerTimeoutMin = TimeSpan.FromSeconds(5);
+    /// <summary>A batch takes several round trips, and may wait for a backup, besides a lock.</summary>
+    private static readonly TimeSpan BesidesLock = TimeSpan.FromSeconds(2);
 
     /// <summary>The wait for another replica. It is a part of the first batch on a new connection.</summary>
     public TimeSpan WitnessTimeout => (ConnectTimeout < AnswerTimeout ? ConnectTimeout : AnswerTimeout) / 2;
 
     /// <summary>Takes the limits that a host has for its PostgreSQL databases.</summary>
     /// <param name="limits">Those limits.</param>
-    /// <param name="ownTimeout">
-    /// The timeout in the connection string, for a distant server. It counts if longer.
-    /// </param>
-    public static AdoNetLimits Of(PostgresAcceptorOptions limits, TimeSpan ownTimeout) => new(
-        ownTimeout > limits.ConnectTimeout ? ownTimeout : limits.ConnectTimeout,
-        limits.StatementTimeout > AnswerTimeoutMin ? limits.StatementTimeout : AnswerTimeoutMin,
+    /// <param name="database">The timeout in its connection string, for a distant server, counts if longer.</param>
+    public static AdoNetLimits Of(PostgresAcceptorOptions limits, AdoNetDatabase database) => new(
+        TimeSpans.Max(database.ConnectTimeout, limits.ConnectTimeout),
+        TimeSpans.Max(limits.StatementTimeout, database.Dialect.LockTimeout + BesidesLock),
         limits.ConnectionsMax);
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using CasPaxos.Postgres;
 using CasPaxos.Registers.Acceptors;
 
 namespace CasPaxos.Orleans.Direct.AdoNet;
@@ -20,6 +21,7 @@ internal sealed class SessionPool : IDisposable
     private readonly AdoNetDatabase _database;
     private readonly string _place;
     private readonly AdoNetLimits _limits;
+    private readonly ConnectionLoans _loans;
     private readonly ITimer _trimmer;
     private int _abandoned;
     private int _era; // A connection of an earlier era is suspect.
@@ -28,9 +30,9 @@ internal sealed class SessionPool : IDisposable
     public SessionPool(AdoNetDatabase database, string place, AdoNetLimits limits)
     {
         (_database, _place, _limits) = (database, place, limits);
-        var idleMax = database.IsBorrowed ? BorrowedIdleMax : IdleMax;
-        _trimmer = TimeProvider.System.CreateDetachedTimer(
-            _ => Close(since => Stopwatch.GetElapsedTime(since) > idleMax), state: null, idleMax, idleMax);
+        _loans = new(failure => database.Dialect.IsCrowded(AdoNetDriver.NumberOf(failure.InnerException)));
+        var (idleMax, period) = (database.IsBorrowed ? BorrowedIdleMax : IdleMax, BorrowedIdleMax / 2);
+        _trimmer = TimeProvider.System.CreateDetachedTimer(_ => CloseIdle(idleMax), state: null, period, period);
     }
 
     /// <summary>Runs work on a connection, within the time limit. A failure closes all connections.</summary>
@@ -54,7 +56,16 @@ internal sealed class SessionPool : IDisposable
         try
         {
             var era = Volatile.Read(ref _era);
-            return await RunAsync(await TakeAsync(cancellationToken, onAnyServer), era, work, cancellationToken);
+            var session = await _loans.TakeAsync<ReplicaSession>(
+                token => new(TakeAsync(token, onAnyServer)), _limits.ConnectTimeout, cancellationToken);
+            try
+            {
+                return await RunAsync(session, era, work, cancellationToken);
+            }
+            finally
+            {
+                _loans.Returned();
+            }
         }
         finally
         {
@@ -103,7 +114,7 @@ internal sealed class SessionPool : IDisposable
     public void Renew()
     {
         Interlocked.Increment(ref _era);
-        Close(static _ => true);
+        CloseIdle(TimeSpan.Zero);
     }
 
     public void Dispose()
@@ -158,7 +169,11 @@ internal sealed class SessionPool : IDisposable
                 throw;
             }
 
-            Renew(); // The server may have restarted, or its tables or settings have changed.
+            if (!_database.Dialect.IsLockTimeout(AdoNetDriver.NumberOf(failure)))
+            {
+                Renew(); // The server may have restarted, or its tables or settings have changed.
+            }
+
             throw AdoNetFailures.Describe(_place, failure, mayHaveTakenEffect);
         }
     }
@@ -186,15 +201,17 @@ internal sealed class SessionPool : IDisposable
         Close(session);
     }
 
-    private void Close(Func<long, bool> isDue)
+    /// <summary>Closes the connections that are idle for this long, and all but the latest one sooner.</summary>
+    private void CloseIdle(TimeSpan age)
     {
         lock (_gate)
         {
-            _idle.FindAll(idle => isDue(idle.Since)).ForEach(idle =>
+            while (_idle is [var oldest, ..] && Stopwatch.GetElapsedTime(oldest.Since) is var idle
+                && (idle >= age || (idle >= ConnectionPool.SurplusIdleMax && _idle.Count > 1)))
             {
-                _idle.Remove(idle);
-                Close(idle.Session);
-            });
+                _idle.RemoveAt(0);
+                Close(oldest.Session);
+            }
         }
     }
 }

@@ -34,6 +34,8 @@ internal sealed partial class MySqlDialect : SqlDialect
     /// <summary>InnoDB releases the locks of a transaction before it syncs its log.</summary>
     public override bool ShowsCommitsEarly => true;
 
+    public override TimeSpan LockTimeout => TimeSpan.FromSeconds(MySqlServers.LockSeconds);
+
     public override string CreateHead => """
         START TRANSACTION;
         INSERT INTO caspaxos_head (id, generation, mark, state) VALUES (1, @next, @mark, @state);
@@ -108,6 +110,11 @@ internal sealed partial class MySqlDialect : SqlDialect
 
     // The disk is full, a table is full, or MySQL has not waited for room.
     public override bool IsFull(int error) => error is 1021 or 1114 or 3675;
+
+    public override bool IsLockTimeout(int error) => error is 1205;
+
+    // The limit of the server, that for all logins, and that of this login.
+    public override bool IsCrowded(int error) => error is 1040 or 1203 or 1226;
 
     // The table is full or missing, a right is missing, a lock has timed out, or the server is read-only.
     public override bool IsRolledBack(int error) => error is 1114 or 1146 or 1142 or 1205 or 1290;

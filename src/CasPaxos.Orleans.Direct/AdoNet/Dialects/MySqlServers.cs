@@ -11,6 +11,9 @@ internal static class MySqlServers
     /// </summary>
     public const string Run = "UUID_SHORT() >> 20";
 
+    /// <summary>Less than a provider waits for a silent quorum, so that it learns of the lock and waits on.</summary>
+    public const int LockSeconds = 3;
+
     /// <summary>A standby and its primary have different ids, or they could not replicate.</summary>
     private const string Hash =
         "CRC32(CONCAT_WS(' ', @@GLOBAL.server_id, @@hostname, @@port, DATABASE(), @@read_only, @@sql_mode, " +
@@ -29,8 +32,8 @@ internal static class MySqlServers
         ["completion_type"] = "0",
         ["tx_isolation"] = "'REPEATABLE-READ'",
         ["transaction_isolation"] = "'REPEATABLE-READ'",
-        ["innodb_lock_wait_timeout"] = "3",
-        ["lock_wait_timeout"] = "3",
+        ["innodb_lock_wait_timeout"] = $"{LockSeconds}",
+        ["lock_wait_timeout"] = $"{LockSeconds}",
         ["max_statement_time"] = "0",
         ["max_execution_time"] = "0",
         ["sql_select_limit"] = "18446744073709551615",
@@ -110,11 +113,21 @@ internal static class MySqlServers
             ReadOnly = server["read_only"] == "OFF" ? null
                 : "the server is read-only, as a standby is. Connect to the primary. Only if this server is the " +
                     "primary now, SET GLOBAL read_only = OFF.",
+            Caveat = FindCaveat(server),
             Tables = tables.Count,
             RowsEstimate = tables is [_, _, var registers] ? Math.Max(0, ToNumber(registers[3]) - 1) : 0,
             CommandBytesMax = (ToNumber(session[2]) / 2) - 4096,
         };
     }
+
+    /// <summary>With replication, Bitnami's image draws three digits for the id each time that it starts.</summary>
+    private static string? FindCaveat(Dictionary<string, string> server) =>
+        server["datadir"].Contains("/bitnami/mariadb/", StringComparison.Ordinal) && server["log_bin"] == "ON"
+        && server["server_id"] is { Length: <= 3 } id
+            ? "Its server seems to be Bitnami's MariaDB with replication, which draws a new server_id at each start. " +
+                "The replica then stops, and two restarts end the quorum. Unless you have fixed the id, add " +
+                $"--server-id={id} to this server's MARIADB_EXTRA_FLAGS before it restarts."
+            : null;
 
     private static string? FindUnsuitable(Dictionary<string, string> server, long packetBytes, List<string[]> tables)
     {

@@ -28,6 +28,9 @@ internal abstract class SqlDialect
     /// <summary>True if a reader can see a commit before it is on disk.</summary>
     public abstract bool ShowsCommitsEarly { get; }
 
+    /// <summary>How long a statement waits for a lock.</summary>
+    public abstract TimeSpan LockTimeout { get; }
+
     /// <summary>Creates the missing tables.</summary>
     public string Schema
     {
@@ -105,6 +108,12 @@ internal abstract class SqlDialect
 
     /// <summary>True if an error says that a table or a log cannot grow.</summary>
     public abstract bool IsFull(int error);
+
+    /// <summary>True if an error says that a statement has waited for <see cref="LockTimeout"/>.</summary>
+    public abstract bool IsLockTimeout(int error);
+
+    /// <summary>True if an error says that the server or the login may have no further connection.</summary>
+    public abstract bool IsCrowded(int error);
 
     /// <summary>True if an error proves that the statement was rolled back.</summary>
     public abstract bool IsRolledBack(int error);

@@ -41,8 +41,19 @@ internal sealed class SqlServerDialect : SqlDialect
             (SELECT CONVERT(VARCHAR(33), create_date, 126) FROM sys.databases WHERE name = 'tempdb'))), 1, 4))
         """;
 
+    /// <summary>Selects the statements that give the head and the registers their present rights, as XML.</summary>
+    private const string Grants = """
+        SELECT CONCAT(
+                   CASE p.state WHEN 'D' THEN 'DENY ' ELSE 'GRANT ' END, p.permission_name COLLATE DATABASE_DEFAULT,
+                   ' ON ', QUOTENAME(OBJECT_NAME(p.major_id)), ' TO ', QUOTENAME(USER_NAME(p.grantee_principal_id)),
+                   CASE p.state WHEN 'W' THEN ' WITH GRANT OPTION; ' ELSE '; ' END)
+          FROM sys.database_permissions p
+         WHERE p.class = 1 AND p.minor_id = 0
+           AND p.major_id IN (OBJECT_ID('caspaxos_head'), OBJECT_ID('caspaxos_register'))
+           FOR XML PATH(''), TYPE
+        """;
+
     private const string ReadCommitted = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED;";
-    private const string Begin = $"SET XACT_ABORT ON; SET LOCK_TIMEOUT 3000; {ReadCommitted} BEGIN TRANSACTION;";
     private const string Fail = "BEGIN ROLLBACK; THROW 50001, 'Another writer was faster.', 1; END;";
     private const string IsUnchanged = "id = 1 AND generation = @generation AND mark BETWEEN @mark AND @most";
 
@@ -59,6 +70,9 @@ internal sealed class SqlServerDialect : SqlDialect
     public override IsolationLevel SnapshotLevel => IsolationLevel.Snapshot;
 
     public override bool ShowsCommitsEarly => false;
+
+    /// <summary>The server looks for deadlocks every 5 s, and more often only after it has found one.</summary>
+    public override TimeSpan LockTimeout => TimeSpan.FromSeconds(6);
 
     public override string CreateHead => $"""
         {Begin}
@@ -93,11 +107,12 @@ internal sealed class SqlServerDialect : SqlDialect
         SELECT 0
         """;
 
+    /// <remarks>A plan that scans would lock every row, so the hint demands a seek for each key.</remarks>
     public override string Write(int rows) => $"""
         {Begin}
         IF NOT EXISTS (SELECT 1 FROM caspaxos_head WITH (REPEATABLEREAD)
                         WHERE id = 1 AND generation = @generation AND mark >= @mark) {Fail}
-        MERGE caspaxos_register WITH (HOLDLOCK) AS r
+        MERGE caspaxos_register WITH (HOLDLOCK, FORCESEEK) AS r
         USING (VALUES {Each(rows, ",", static i => $"(@k{i},@s{i},@b{i},@r{i})")})
            AS v (register_key, stamp, ballots, record) ON r.register_key = v.register_key
          WHEN MATCHED AND r.stamp + 1 = v.stamp THEN
@@ -116,12 +131,18 @@ internal sealed class SqlServerDialect : SqlDialect
         COMMIT;
         """;
 
-    /// <remarks>The procedure reports a failure without ending the transaction, unless it is caught.</remarks>
+    /// <remarks>
+    /// Rights on a table follow it to its new name. So the same transaction creates the new tables, and grants the
+    /// rights again. The procedure reports a failure without ending the transaction, unless it is caught.
+    /// </remarks>
     public override string Rename(string prefix) => $"""
         BEGIN TRY
             BEGIN TRANSACTION;
-            EXEC sp_rename 'caspaxos_head', '{prefix}_head';
-            EXEC sp_rename 'caspaxos_register', '{prefix}_register';
+            DECLARE @grants NVARCHAR(MAX) = ({Grants}).value('.', 'NVARCHAR(MAX)');
+            EXEC sys.sp_rename 'caspaxos_head', '{prefix}_head';
+            EXEC sys.sp_rename 'caspaxos_register', '{prefix}_register';
+            EXEC ('{Schema.Replace("'", "''", StringComparison.Ordinal)}');
+            IF @grants IS NOT NULL EXEC (@grants);
             COMMIT;
         END TRY
         BEGIN CATCH
@@ -140,6 +161,10 @@ internal sealed class SqlServerDialect : SqlDialect
 
     // There is no room for a page, for an object, or in the transaction log.
     public override bool IsFull(int error) => error is 1101 or 1105 or 9002;
+
+    public override bool IsLockTimeout(int error) => error is 1222;
+
+    public override bool IsCrowded(int error) => error is 17809;
 
     // A table or a right is missing, the file is full, a lock has timed out, or the database is read-only.
     public override bool IsRolledBack(int error) => error is 208 or 229 or 1105 or 1222 or 3906;
@@ -193,12 +218,18 @@ internal sealed class SqlServerDialect : SqlDialect
     public override async Task<SqlServerState> ExamineAsync(SqlConnectionUse connection) =>
         ToState((await connection.QueryAsync(Facts))[0][0]);
 
+    private string Begin => $"SET XACT_ABORT ON; SET LOCK_TIMEOUT {Number((long)LockTimeout.TotalMilliseconds)}; " +
+        $"{ReadCommitted} BEGIN TRANSACTION;";
+
     /// <summary>Interprets the row of <see cref="Facts"/>.</summary>
     public static SqlServerState ToState(string[] facts)
     {
         var alter = $"ALTER DATABASE [{facts[1].Replace("]", "]]", StringComparison.Ordinal)}] SET";
+
+        // In a container, the server's name is only the first 15 characters of the host's, which others may share.
+        var name = $"{facts[0]}, started at {facts[3]}";
         return new(
-            facts[0], facts[1], $"recovery fork {facts[2]}", string.Join(' ', [facts[0], facts[3], .. facts[8..11]]))
+            name, facts[1], $"recovery fork {facts[2]}", string.Join(' ', [facts[0], facts[3], .. facts[8..11]]))
         {
             Signature = new(long.Parse(facts[11], CultureInfo.InvariantCulture), Run: 0),
             Unsuitable = facts[4] == "FORCED"
@@ -223,13 +254,13 @@ internal sealed class SqlServerDialect : SqlDialect
         (limit is null ? ";" : " ORDER BY r.register_key;");
 
     private static string Delete(int rows) => $"""
-        DELETE r FROM caspaxos_register r
+        DELETE r FROM caspaxos_register r WITH (FORCESEEK)
           JOIN (VALUES {Each(rows, ",", static i => $"(@k{i},@s{i})")}) AS v (register_key, stamp)
             ON r.register_key = v.register_key AND r.stamp = v.stamp;
         IF @@ROWCOUNT <> {Number(rows)} {Fail}
         """;
 
-    private static string MergeMark(string incarnation, string opening, string mark, string whenMatched) => $"""
+    private string MergeMark(string incarnation, string opening, string mark, string whenMatched) => $"""
         {Begin}
         MERGE caspaxos_mark WITH (HOLDLOCK) AS m
         USING (VALUES ({incarnation}, {opening})) AS v (incarnation, opening)

@@ -19,6 +19,9 @@ internal sealed record SqlServerState(string Name, string Database, string Linea
     /// <summary>Why the server takes no writes now, and what to do; null if it does.</summary>
     public string? ReadOnly { get; init; }
 
+    /// <inheritdoc cref="Registers.Slots.SlotStatus.Caveat"/>
+    public string? Caveat { get; init; }
+
     /// <summary>How many of the replica's tables exist.</summary>
     public int Tables { get; init; }
 

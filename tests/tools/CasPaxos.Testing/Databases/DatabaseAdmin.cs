@@ -123,6 +123,26 @@ public abstract class DatabaseAdmin : IAsyncDisposable
     /// <summary>Locks the row of a register, until the returned connection is disposed.</summary>
     public abstract Task<DbConnection> LockAsync(string database, string key);
 
+    /// <summary>Keeps writers out of the replica's tables as a dump may, until the connection is disposed.</summary>
+    public abstract Task<DbConnection> LockTablesAsync(string database);
+
+    /// <summary>Opens connections of a login until the server refuses one. The scope closes them.</summary>
+    public async Task UseUpConnectionsAsync(TestScope scope, string database, string user, string password)
+    {
+        ArgumentNullException.ThrowIfNull(scope);
+        try
+        {
+            while (true)
+            {
+                await scope.AddServer(NewConnection(database, $"User ID={user};Password={password}")).OpenAsync();
+            }
+        }
+        catch (DbException full) when (full.Message.Contains("connection", StringComparison.Ordinal))
+        {
+            // Any other failure is that of the test.
+        }
+    }
+
     /// <summary>Restarts the server with a certificate.</summary>
     public abstract Task ServeTlsAsync(TestCertificate certificate);
 
@@ -176,6 +196,9 @@ public abstract class DatabaseAdmin : IAsyncDisposable
         _smallDisk?.Remove();
         await _scope.DisposeAsync();
     }
+
+    /// <summary>Returns a closed connection without a pool, of the superuser unless settings say otherwise.</summary>
+    protected abstract DbConnection NewConnection(string database, string settings = "");
 
     /// <summary>Opens a connection, and leaves a transaction open on it after one statement.</summary>
     protected static async Task<DbConnection> BeginAsync(DbConnection connection, string sql)

@@ -115,8 +115,14 @@ public sealed class MySqlAdmin(MariaDbServer server) : DatabaseAdmin
     }
 
     public override Task<DbConnection> LockAsync(string database, string key) => BeginAsync(
-        new MySqlConnection($"{server.ConnectionString(database)};Pooling=false"),
-        $"SELECT 1 FROM caspaxos_register WHERE register_key = '{key}' FOR UPDATE");
+        NewConnection(database), $"SELECT 1 FROM caspaxos_register WHERE register_key = '{key}' FOR UPDATE");
+
+    /// <remarks>This is the statement of <c>mysqldump</c>.</remarks>
+    public override Task<DbConnection> LockTablesAsync(string database) => BeginAsync(
+        NewConnection(database), $"LOCK TABLES {string.Join(", ", Tables.Select(table => $"{table} READ LOCAL"))}");
+
+    protected override DbConnection NewConnection(string database, string settings = "") =>
+        new MySqlConnection($"{server.ConnectionString(database)};Pooling=false;{settings}");
 
     private static string Each(string sql) =>
         string.Join(';', Tables.Select(table => sql.Replace("{0}", table, StringComparison.Ordinal)));

@@ -125,8 +125,14 @@ public sealed class PostgresAdmin(PostgresServer server) : DatabaseAdmin
     }
 
     public override Task<DbConnection> LockAsync(string database, string key) => BeginAsync(
-        new NpgsqlConnection($"{ConnectionString(database)};Pooling=false"),
-        $"SELECT FROM caspaxos.register WHERE key = '{key}' FOR UPDATE");
+        NewConnection(database), $"SELECT FROM caspaxos.register WHERE key = '{key}' FOR UPDATE");
+
+    /// <remarks><c>pg_dump</c> lets writers in, but <c>VACUUM FULL</c> takes this lock.</remarks>
+    public override Task<DbConnection> LockTablesAsync(string database) =>
+        BeginAsync(NewConnection(database), "LOCK TABLE caspaxos.register");
+
+    protected override DbConnection NewConnection(string database, string settings = "") =>
+        new NpgsqlConnection($"{ConnectionString(database)};Pooling=false;{settings}");
 
     private Task<object?> FailAsync(string database, bool broken, string change, string table, string message) =>
         QueryAsync(

@@ -1,0 +1,27 @@
+using CasPaxos.Testing;
+
+namespace CasPaxos.Client.Tests;
+
+/// <summary>What the commands say about a server whose ordinary restarts would stop its replica.</summary>
+public sealed class HostingCheckTests
+{
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task The_init_warns_of_Patroni_and_the_production_check_has_a_note()
+    {
+        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        await using var server = await PostgresServer.StartAsync(new()
+        {
+            InMemory = true,
+            Arguments = ["--cluster_name=a", "--hot_standby=on", "--wal_log_hints=on", "--track_commit_timestamp=off"],
+        });
+        string[] direct = ["--direct", server.ConnectionString(), "--timeout", "60"];
+
+        var init = await CliProcess.RunAsync(["init", .. direct]);
+        var check = await CliProcess.RunAsync(["check", "production", .. direct]);
+
+        Assert.Equal(0, init.ExitCode);
+        Assert.Matches("Warning: Replica 0 at .*Patroni", init.Text);
+        Assert.Matches("Note: Slot 0: .*Patroni", check.Text);
+    }
+}
