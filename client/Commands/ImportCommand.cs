@@ -1,7 +1,7 @@
 using System.CommandLine;
+using System.Data.Common;
 using CasPaxos.Changes;
 using CasPaxos.Postgres;
-using Npgsql;
 
 namespace CasPaxos.Client;
 
@@ -13,7 +13,8 @@ internal static class ImportCommand
 
     private static readonly Option<string?> From = new("--from")
     {
-        Description = "The PostgreSQL database with the table OrleansStorage. CASPAXOS_IMPORT_FROM.",
+        Description = "The database with the table OrleansStorage. For MariaDB, MySQL and SQL Server, the string " +
+            "names the driver with Invariant, as that of a replica does. CASPAXOS_IMPORT_FROM.",
         HelpName = "STRING",
     };
 
@@ -115,8 +116,7 @@ internal static class ImportCommand
         var (exitCode, reason) = (ExitCodes.Applied, default(string));
         try
         {
-            await report.WatchAsync(
-                import, import.RunAsync(new StockTable(source, serviceId).ReadAsync(context.Token), context.Token));
+            await report.WatchAsync(import, import.RunAsync(source.ReadAsync(serviceId, context.Token), context.Token));
         }
 #pragma warning disable CA1031 // The report of the finished rows is printed in any case.
         catch (Exception failure)
@@ -158,27 +158,15 @@ internal static class ImportCommand
             ? bytes
             : throw CommandFailedException.Usage($"--value-bytes-max must be {ValueBytesLeast} to {ValueBytesMost}.");
 
-    private static NpgsqlDataSource OpenSource(CommandContext context)
-    {
-        var text = context.Get(From) ?? Variable("CASPAXOS_IMPORT_FROM")
-            ?? throw CommandFailedException.Usage(
-                "The source database is missing: add --from, or set CASPAXOS_IMPORT_FROM.");
-        try
-        {
-            return NpgsqlDataSource.Create(text);
-        }
-        catch (Exception failure) when (failure is ArgumentException or FormatException)
-        {
-            // Leave out Npgsql's message, because it may quote a password.
-            throw CommandFailedException.Usage("The connection string of --from cannot be read.");
-        }
-    }
+    private static ImportSource OpenSource(CommandContext context) => ImportSource.Open(
+        context.Get(From) ?? Variable("CASPAXOS_IMPORT_FROM") ?? throw CommandFailedException.Usage(
+            "The source database is missing: add --from, or set CASPAXOS_IMPORT_FROM."));
 
     private static (int ExitCode, string Reason) Explain(Exception failure, bool interrupted) => failure switch
     {
         _ when interrupted => (ExitCodes.Interrupted, "Interrupted. Run it again to continue."),
         AdminException known => (ExitCodes.Of(known.Failure), $"{known.Message} Run it again to continue."),
-        NpgsqlException => (ExitCodes.Failed, $"The states cannot be read: {PostgresFailures.Causes(failure)}."),
+        DbException => (ExitCodes.Failed, $"The states cannot be read: {PostgresFailures.Causes(failure)}."),
         _ => CommandRunner.Explain(failure, interrupted),
     };
 

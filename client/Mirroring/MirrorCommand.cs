@@ -3,6 +3,7 @@ using CasPaxos.Following;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Mirroring;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Orleans.Direct.AdoNet;
 using CasPaxos.Postgres;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
@@ -15,6 +16,7 @@ namespace CasPaxos.Client;
 internal static class MirrorCommand
 {
     private const string Variable = "CASPAXOS_MIRROR_TO";
+    private const string OnlyPostgres = "The mirror writes only to PostgreSQL.";
 
     /// <summary>The width of Orleans' column.</summary>
     private const int NameMax = 512;
@@ -89,6 +91,10 @@ internal static class MirrorCommand
         catch (TargetRefusedException refusal)
         {
             throw new CommandFailedException(ExitCodes.Refused, $"Refused. {refusal.Message}");
+        }
+        catch (NpgsqlException failure) when (PostgresFailures.IsOtherProduct(failure))
+        {
+            throw new CommandFailedException(ExitCodes.Failed, $"--to is not a PostgreSQL server. {OnlyPostgres}");
         }
         catch (Exception failure) when (context.Interruption.Happened || IsOutage(failure))
         {
@@ -199,17 +205,21 @@ internal static class MirrorCommand
     private static NpgsqlDataSource OpenDatabase(CommandContext context)
     {
         var text = context.Get(To) ?? Environment.GetEnvironmentVariable(Variable);
+        var (invariant, remainder) = string.IsNullOrWhiteSpace(text)
+            ? throw CommandFailedException.Usage($"The database is missing: add --to, or set {Variable}.")
+            : ConnectionInvariant.Split(text.Trim());
         try
         {
-            return string.IsNullOrWhiteSpace(text)
-                ? throw CommandFailedException.Usage($"The database is missing: add --to, or set {Variable}.")
-                : NpgsqlDataSource.Create(text.Trim());
+            return invariant is null
+                ? NpgsqlDataSource.Create(remainder)
+                : throw CommandFailedException.Usage($"--to names another product with Invariant. {OnlyPostgres}");
         }
         catch (Exception failure) when (failure is ArgumentException or FormatException)
         {
             // Leave out Npgsql's message, because it may quote a password.
             throw CommandFailedException.Usage(
-                "The connection string of --to cannot be read. Write it as Host=pg;Database=orleans;Username=me.");
+                "The connection string of --to cannot be read. Write it as Host=pg;Database=orleans;Username=me. " +
+                OnlyPostgres);
         }
     }
 }

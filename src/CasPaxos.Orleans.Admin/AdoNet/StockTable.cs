@@ -31,7 +31,7 @@ internal sealed record StockRow(
         (ServiceId, State, Key) == (other.ServiceId, other.State, other.Key);
 }
 
-/// <summary>The table of Orleans' ADO.NET storage on PostgreSQL.</summary>
+/// <summary>The table of Orleans' ADO.NET storage on PostgreSQL. See also <see cref="HashedStockTable"/>.</summary>
 internal sealed class StockTable(NpgsqlDataSource source, string? serviceId)
 {
     // The order begins like Orleans' index, so that a page does not require sorting the whole table. Rows of one state

@@ -63,6 +63,20 @@ public sealed class AdoNetSource : IAsyncLifetime
         return cluster;
     }
 
+    /// <summary>Lets grains write all notes through Orleans' own provider.</summary>
+    internal static async Task WriteNotesAsync(string invariant, string database)
+    {
+        await using var silo = await StartSiloAsync(silo => silo.AddAdoNetGrainStorageAsDefault(options =>
+        {
+            options.Invariant = invariant;
+            options.ConnectionString = database;
+        }));
+        var lossy = Lossy.Select(key => silo.Client.GetGrain<ITextNoteGrain>(key)).DistinctBy(RowOf);
+        await Task.WhenAll(Notes(silo.Client).Concat(lossy).Select(grain => grain.SetAsync(TextOf(grain))));
+        await Cleared(silo.Client).SetAsync("soon gone");
+        await Cleared(silo.Client).ClearAsync();
+    }
+
     /// <summary>Makes a database with an empty table.</summary>
     internal async Task<string> NewDatabaseAsync(string name)
     {
@@ -88,15 +102,7 @@ public sealed class AdoNetSource : IAsyncLifetime
 
         _server = await PostgresServer.StartAsync(new PostgresServerOptions { InMemory = true });
         Database = await NewDatabaseAsync("stock");
-        await using var silo = await StartSiloAsync(silo => silo.AddAdoNetGrainStorageAsDefault(options =>
-        {
-            options.Invariant = "Npgsql";
-            options.ConnectionString = Database;
-        }));
-        var lossy = Lossy.Select(key => silo.Client.GetGrain<ITextNoteGrain>(key)).DistinctBy(RowOf);
-        await Task.WhenAll(Notes(silo.Client).Concat(lossy).Select(grain => grain.SetAsync(TextOf(grain))));
-        await Cleared(silo.Client).SetAsync("soon gone");
-        await Cleared(silo.Client).ClearAsync();
+        await WriteNotesAsync("Npgsql", Database);
     }
 
     public async Task DisposeAsync()

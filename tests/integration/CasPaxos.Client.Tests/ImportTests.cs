@@ -9,16 +9,16 @@ namespace CasPaxos.Client.Tests;
 [Collection(PostgresFixture.Collection)]
 public sealed class ImportTests(PostgresFixture postgres, AdoNetSource source) : IClassFixture<AdoNetSource>
 {
-    private static readonly string[] Mappings =
+    internal static readonly string[] Mappings =
     [
         "--state", "text=textnote:string",
         "--state", "note=integernote:integer", "--state", "note=integercompoundnote:integer+string",
         "--state", "note=guidnote:guid", "--state", "note=guidcompoundnote:guid+string",
     ];
 
-    private static int NotesCount => AdoNetSource.Texts.Length + (2 * 6) + (2 * 3);
+    internal static int NotesCount => AdoNetSource.Texts.Length + (2 * 6) + (2 * 3);
 
-    private static int LossyRows => AdoNetSource.Lossy.Length - 1; // 0+x and 00+x are one row.
+    internal static int LossyRows => AdoNetSource.Lossy.Length - 1; // 0+x and 00+x are one row.
 
     [SkippableFact]
     public async Task Grains_find_the_states_that_they_had()

@@ -103,6 +103,12 @@ public sealed class UsageTests
     [InlineData(
         "of --from cannot be read", "import-adonet", "--state", "a=b:guid", "--direct", "Host=a", "--from",
         "Nonsense=1;Password=geheim")]
+    [InlineData(
+        "driver MySqlConnector", "import-adonet", "--state", "a=b:guid", "--direct", "Host=a", "--from",
+        "Invariant=MySql.Data.MySqlConnector;Nonsense=1;Password=geheim")]
+    [InlineData(
+        "unknown invariant 'Oracle'", "import-adonet", "--state", "a=b:guid", "--direct", "Host=a", "--from",
+        "Invariant=Oracle;Password=geheim")]
     [InlineData("cannot be read", "get", "k", "--clustering-connection", "Password=geheim;Port=none")]
     [InlineData("cannot be read", "get", "k", "--direct", "Nonsense=1;Password=geheim")]
     public async Task Wrong_usage_is_told_in_two_lines_and_ends_with_1(string message, params string[] arguments)
