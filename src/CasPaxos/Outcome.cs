@@ -79,7 +79,11 @@ public abstract partial record Outcome
     /// <param name="Unreadable">
     /// A slot holds a value that is damaged or was written by a newer version. Another attempt would fail too.
     /// </param>
-    public sealed partial record Unavailable(string Reason, bool Overtaken = false, bool Unreadable = false) : Outcome;
+    public sealed partial record Unavailable(string Reason, bool Overtaken = false, bool Unreadable = false) : Outcome
+    {
+        /// <summary>True if an attempt was outbid by another proposer. Only this process knows it.</summary>
+        internal bool WasOutbid { get; init; }
+    }
 
     /// <summary>
     /// A custom change threw an exception (rule 14). The register is unchanged, and the operation is not retried.

@@ -49,6 +49,7 @@ internal sealed class StateImport(
 {
     private const int RowsAtATime = 32;
     private const int TriesMax = 3;
+    private const string OthersChangeIt = "others are changing it";
 
     private readonly ConcurrentDictionary<string, long> _states = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<(string State, RowResult Result), long> _results = [];
@@ -192,7 +193,7 @@ internal sealed class StateImport(
                 judged = outcome switch
                 {
                     Outcome.Applied => judged,
-                    Outcome.Refused => (RowResult.Conflict, "others are changing it"),
+                    Outcome.Refused => (RowResult.Conflict, OthersChangeIt),
                     _ => null,
                 };
             }
@@ -212,7 +213,10 @@ internal sealed class StateImport(
             isInDoubt |= outcome is Outcome.Unknown;
             if (tries == TriesMax)
             {
-                throw Failure(key, outcome);
+                // From a distance, every attempt may lose to a grain that writes constantly.
+                return outcome is Outcome.Unavailable { WasOutbid: true, Unreadable: false } && !isInDoubt
+                    ? (RowResult.Conflict, OthersChangeIt, null)
+                    : throw Failure(key, outcome);
             }
         }
     }

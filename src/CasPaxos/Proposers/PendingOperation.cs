@@ -29,6 +29,9 @@ internal sealed class PendingOperation(long ticket, Operation operation)
     /// <summary>True if the caller has its answer. The operation then takes part in no further attempt.</summary>
     public bool Answered { get; set; }
 
+    /// <summary>True if one of its attempts has failed because another proposer had a higher ballot.</summary>
+    public bool WasOutbid { get; set; }
+
     /// <summary>
     /// Remembers a record that was chosen while the operation waits. This is done only if the record neither contains
     /// nor finalizes a request with the operation's name. All later records are based on it, until the register is

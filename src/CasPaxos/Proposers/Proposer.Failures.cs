@@ -35,6 +35,7 @@ public sealed partial class Proposer
         Statistics.Conflicts += phase.Conflict ? 1 : 0;
         if (phase.Conflict)
         {
+            phase.Operations.ForEach(static pending => pending.WasOutbid = true);
             _contestedUntil = Statistics.AcceptRounds + _settings.RecentIdsMin;
             JumpCounter(_settings.BackoffBase);
         }

@@ -298,7 +298,7 @@ public sealed partial class Proposer
         pending,
         pending.InDoubtSince is { } since
             ? new Outcome.Unknown(pending.Operation.Id, since, reason)
-            : new Outcome.Unavailable(reason, Unreadable: unreadable));
+            : new Outcome.Unavailable(reason, Unreadable: unreadable) { WasOutbid = pending.WasOutbid });
 
     private List<Effect> TakeEffects()
     {

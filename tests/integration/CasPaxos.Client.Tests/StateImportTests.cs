@@ -37,6 +37,17 @@ public sealed class StateImportTests
         Assert.Equal(1, import.Count(RowResult.Conflict));
     }
 
+    [Fact]
+    public async Task A_register_whose_writer_outbids_every_attempt_is_a_conflict_unless_an_attempt_is_in_doubt()
+    {
+        static Outcome Outbid(Change change) => new Outcome.Unavailable("late") { WasOutbid = true };
+
+        var import = await RunAsync(new Registers(Outbid, Outbid, Outbid));
+
+        Assert.Equal(1, import.Count(RowResult.Conflict));
+        await Assert.ThrowsAsync<AdminException>(() => RunAsync(new Registers(Lose, Outbid, Outbid)));
+    }
+
     [Theory]
     [InlineData(true, ExitCodes.Unknown)]
     [InlineData(false, ExitCodes.Unavailable)]

@@ -2,7 +2,6 @@ using System.Text;
 using CasPaxos.Changes;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Maintenance;
-using static CasPaxos.Registers.Tests.RegisterClientTests;
 
 namespace CasPaxos.Registers.Tests;
 
@@ -23,7 +22,8 @@ internal static class Imports
     {
         foreach (var parts in registers.Select(register => register.Split('=')))
         {
-            Assert.IsType<Outcome.Applied>(await cluster.PutAsync(new RegisterKey(parts[0]), Bytes(parts[1])));
+            var value = Encoding.UTF8.GetBytes(parts[1]);
+            Assert.IsType<Outcome.Applied>(await cluster.PutAsync(new RegisterKey(parts[0]), value));
         }
     }
 

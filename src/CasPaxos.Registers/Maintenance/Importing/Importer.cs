@@ -128,7 +128,7 @@ internal sealed class Importer
         await (_options.LeavesUnfinished ? Task.CompletedTask : FinishAsync(cancellationToken));
 
         Task<ImportResult> WriteAsync(ExportLine line) =>
-            pace.RetryAsync(() => ImportAsync(line, raising, cancellationToken), cancellationToken);
+            UnlessBusyAsync(pace.RetryAsync(() => ImportAsync(line, raising, cancellationToken), cancellationToken));
 
         Task StepAsync(Func<RootImport, Task> step) =>
             _roots is null ? Task.CompletedTask : pace.RetryAsync(() => step(_roots), cancellationToken);
@@ -137,6 +137,23 @@ internal sealed class Importer
     /// <summary>Records the end. See <see cref="ImportOptions.LeavesUnfinished"/>.</summary>
     public Task FinishAsync(CancellationToken cancellationToken) =>
         RecordAsync(RestoreState.Finished(_name), reason: null, cancellationToken);
+
+    /// <summary>
+    /// A register that changes more often than a round trip takes lets no attempt of the import through. That is a
+    /// conflict with its writer, and no reason to leave the other registers out.
+    /// </summary>
+    private static async Task<ImportResult> UnlessBusyAsync(Task<ImportResult> import)
+    {
+        try
+        {
+            return await import;
+        }
+        catch (RegisterException failure)
+            when (failure.Outcome is Outcome.Unavailable { WasOutbid: true, Unreadable: false })
+        {
+            return ImportResult.Conflict;
+        }
+    }
 
     private async Task<string?> FindRefusalAsync(CancellationToken cancellationToken)
     {

@@ -82,7 +82,7 @@ internal sealed class Incidents(
         var (fault, state) = (TimeSpan.FromSeconds(random.Next(2, 13)), TimeSpan.FromSeconds(random.Next(11, 15)));
         Machine[] two = [victim, _victims.First(other => other.Team == victim.Team)];
         var variant = random.Next(6);
-        var isFar = variant < 3 && cluster.Databases is null; // The manual asks for an import near the databases.
+        var isFar = variant < 3;
         EventRun.Report($"  {Round.NameOf(incident)}" + incident switch
         {
             <= Incident.Stop => $": silo {victim.Place} for {fault.TotalSeconds} s",
