@@ -1,5 +1,4 @@
 using CasPaxos.Registers;
-using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Registers.Tests;
 using CasPaxos.Testing;

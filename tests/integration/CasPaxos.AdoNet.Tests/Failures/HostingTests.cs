@@ -4,13 +4,11 @@ using CasPaxos.Testing;
 namespace CasPaxos.AdoNet.Tests.Failures;
 
 /// <summary>Imitations of ways to run a server that do not suit a replica. Each exists for one product.</summary>
-public sealed class HostingTests : IAsyncLifetime
+public sealed class HostingTests : IDisposable
 {
     private readonly TestScope _scope = new();
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public Task DisposeAsync() => _scope.DisposeAsync().AsTask();
+    public void Dispose() => _scope.Dispose();
 
     [SkippableTheory]
     [InlineData("--cluster_name=shop --hot_standby=on --wal_log_hints=on --track_commit_timestamp=off", true)]
