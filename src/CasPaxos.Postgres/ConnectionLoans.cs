@@ -1,16 +1,27 @@
 namespace CasPaxos.Postgres;
 
 /// <summary>
-/// Counts the connections that a pool has lent. If the server takes no further one, a caller waits for one of those. So
+/// Counts the connections that a pool has lent. If the server takes no further one, callers share those for a while. So
 /// a server with few connections is slower, but does not fail. Safe for concurrent use.
 /// </summary>
+/// <remarks>
+/// Npgsql closes all connections of its pool after such a refusal. So callers do not ask for more during that while,
+/// and ask again after a pause, in which the server frees the places of the closed ones.
+/// </remarks>
 /// <param name="isCrowded">True for the failure by which the server refuses a further connection.</param>
 internal sealed class ConnectionLoans(Func<Exception, bool> isCrowded)
 {
+    /// <summary>How long a refusal limits the pool, and how long a returned connection shows that it had one.</summary>
+    private const long MemoryMilliseconds = 2000;
+
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
+
     private readonly Lock _gate = new();
     private TaskCompletionSource? _waiters;
-    private long _returns;
-    private int _lent;
+    private int _users; // Those who have a connection, or are taking one.
+    private int _limit;
+    private long _limitedUntil;
+    private long _servedUntil;
 
     /// <summary>Takes a connection. Call <see cref="Returned"/> once for it.</summary>
     /// <param name="takeAsync">Takes an idle connection, or opens one.</param>
@@ -21,29 +32,28 @@ internal sealed class ConnectionLoans(Func<Exception, bool> isCrowded)
     {
         for (var began = RunningTime.OfProcess.GetTimestamp(); ;)
         {
-            var returns = Volatile.Read(ref _returns);
+            var isLate = RunningTime.OfProcess.GetElapsedTime(began) >= timeout;
+            if (Enter(ignoresLimit: isLate) is { } returned)
+            {
+                await returned.WaitAsync(Pause, cancellationToken)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                cancellationToken.ThrowIfCancellationRequested();
+                continue;
+            }
+
             try
             {
-                var connection = await takeAsync(cancellationToken);
-                lock (_gate)
-                {
-                    _lent++;
-                }
-
-                return connection;
+                return await takeAsync(cancellationToken);
             }
-            catch (Exception failure) when (isCrowded(failure))
+            catch (Exception failure)
             {
-                var left = timeout - RunningTime.OfProcess.GetElapsedTime(began);
-                if (left <= TimeSpan.Zero || FindReturn(returns) is not { } next)
+                if (!EndAttempt(isRefused: isCrowded(failure)) || isLate)
                 {
                     throw;
                 }
-
-                await next.WaitAsync(left, RunningTime.OfProcess, cancellationToken)
-                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                cancellationToken.ThrowIfCancellationRequested();
             }
+
+            await Task.Delay(Pause, cancellationToken);
         }
     }
 
@@ -52,20 +62,40 @@ internal sealed class ConnectionLoans(Func<Exception, bool> isCrowded)
     {
         lock (_gate)
         {
-            (_lent, _returns) = (_lent - 1, _returns + 1);
+            (_users, _servedUntil) = (_users - 1, Environment.TickCount64 + MemoryMilliseconds);
             _waiters?.SetResult();
             _waiters = null;
         }
     }
 
-    /// <summary>Returns the wait for the first return after so many; null if there will be none.</summary>
-    private Task? FindReturn(long returns)
+    /// <summary>Counts a user and returns null; or returns the wait for the next connection that comes back.</summary>
+    private Task? Enter(bool ignoresLimit)
     {
         lock (_gate)
         {
-            return _returns != returns ? Task.CompletedTask
-                : _lent == 0 ? null
-                : (_waiters ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            if (!ignoresLimit && _users >= _limit && Environment.TickCount64 < _limitedUntil)
+            {
+                return (_waiters ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            }
+
+            _users++;
+            return null;
+        }
+    }
+
+    /// <summary>Ends an attempt without a connection. Returns true if another attempt may get one.</summary>
+    private bool EndAttempt(bool isRefused)
+    {
+        lock (_gate)
+        {
+            _users--;
+            var now = Environment.TickCount64;
+            if (isRefused)
+            {
+                (_limit, _limitedUntil) = (Math.Max(1, _users), now + MemoryMilliseconds);
+            }
+
+            return isRefused && (_users > 0 || now < _servedUntil);
         }
     }
 }

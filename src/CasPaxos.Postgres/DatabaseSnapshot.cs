@@ -263,12 +263,13 @@ internal sealed class DatabaseSnapshot : IStoreSnapshot
         try
         {
             await (transaction?.DisposeAsync() ?? ValueTask.CompletedTask);
-            await _pool.GiveBackAsync(connection);
         }
         catch (Exception failure) when (PostgresFailures.IsStorageTrouble(failure))
         {
             await connection.DisposeAsync(); // It is broken, so the server has ended its transaction.
         }
+
+        await _pool.GiveBackAsync(connection); // The pool counts the closed ones too.
     }
 
     private AcceptorUnavailableException Refuse(string reason) => new($"{_place}: {reason}", mayHaveTakenEffect: false);
