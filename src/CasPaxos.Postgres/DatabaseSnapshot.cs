@@ -295,12 +295,13 @@ internal sealed class DatabaseSnapshot : IDatabaseSnapshot
         try
         {
             await (transaction?.DisposeAsync() ?? ValueTask.CompletedTask);
-            await _pool.GiveBackAsync(connection);
         }
         catch (Exception failure) when (PostgresFailures.IsStorageTrouble(failure))
         {
             await connection.DisposeAsync(); // It is broken, so the server has ended its transaction.
         }
+
+        await _pool.GiveBackAsync(connection); // The pool counts the closed ones too.
     }
 
     private AcceptorUnavailableException Refuse(string reason) => new($"{_place}: {reason}", mayHaveTakenEffect: false);
