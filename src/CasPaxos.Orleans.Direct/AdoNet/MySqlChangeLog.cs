@@ -20,6 +20,7 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
     private const int LockTimeout = 1205;
     private const int TriggerMissing = 1360;
     private const int NeedsSuper = 1419;
+    private const int DefinerMissing = 1449;
 
     /// <summary>If the trigger is missing, the description of the other triggers stays empty.</summary>
     private const string Look = """
@@ -90,6 +91,10 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
             catch (DbException failure) when (AdoNetDriver.NumberOf(failure) is TableMissing or TableDenied or NoColumn)
             {
                 return ChangeLogView.Off;
+            }
+            catch (DbException failure) when (AdoNetDriver.NumberOf(failure) is DefinerMissing)
+            {
+                return new ChangeLogView(History: null, Last: 0); // The command then makes the triggers again.
             }
 
             var head = (await tables.ReadAsync([])).Head.State;

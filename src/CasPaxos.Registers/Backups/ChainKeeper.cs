@@ -279,7 +279,9 @@ internal sealed class ChainKeeper : IAsyncDisposable
         if (ended.Work.IsCompletedSuccessfully)
         {
             var (file, head, lacking, _) = await ended.Work;
-            State = State with { Head = head, KeyId = ended.KeyId, BaseAt = file.Moment };
+
+            // With too few journals, a child would fail at each step, and ask for another base.
+            State = State with { Head = State.OnlyBases ? null : head, KeyId = ended.KeyId, BaseAt = file.Moment };
             (_tails, unused, _needsBase, HasWritten) = (ended.Tails, _tails, false, true);
             _baseProblem = lacking > 0 && State.OnlyBases ? DescribeLack(lacking) : null;
             _missedNodeAt = head?.Stores.Count == _registers.Configuration.All.Count ? null : _missedNodeAt;

@@ -24,6 +24,7 @@ public sealed class ConnectionTextTests
     }
 
     [Theory]
+    [InlineData("Invariant=MySqlConnector Server=db0 Password=secret", "needs a semicolon after its invariant. Use")]
     [InlineData("Invariant=Oracle;Server=db0;Database=app", "unknown invariant 'Oracle'. Use Npgsql")]
     [InlineData("Invariant=System.Data.SqlClient;Server=db0;Database=app", "dotnet add package System.Data.SqlClient")]
     [InlineData("Invariant=MySqlConnector;Server=db0,db1;Database=app", "exactly one Server")]

@@ -36,7 +36,11 @@ internal sealed record AdoNetDriver(string Invariant, string Package, string Fac
         Array.Find(All, driver => invariant.Equals(driver.Invariant, StringComparison.OrdinalIgnoreCase)
             || invariant.Equals(driver.Package, StringComparison.OrdinalIgnoreCase))
         ?? throw new ArgumentException(
-            $"has the unknown invariant '{invariant}'. Use {Postgres} for PostgreSQL, {All[0].Invariant} or " +
+            // Where a semicolon is missing, the rest of the connection string follows, with its password.
+            (invariant.Contains('=', StringComparison.Ordinal)
+                ? "needs a semicolon after its invariant. "
+                : $"has the unknown invariant '{invariant}'. ") +
+            $"Use {Postgres} for PostgreSQL, {All[0].Invariant} or " +
             $"{All[1].Invariant} for MariaDB and MySQL, or {All[2].Invariant} or {All[3].Invariant} for SQL Server.");
 
     /// <summary>Finds the driver of a connection; null if it is of another one.</summary>

@@ -128,7 +128,7 @@ internal sealed class Importer
         await (_options.LeavesUnfinished ? Task.CompletedTask : FinishAsync(cancellationToken));
 
         Task<ImportResult> WriteAsync(ExportLine line) =>
-            UnlessBusyAsync(pace.RetryAsync(() => ImportAsync(line, raising, cancellationToken), cancellationToken));
+            UnlessBusyAsync(pace, () => ImportAsync(line, raising, cancellationToken), cancellationToken);
 
         Task StepAsync(Func<RootImport, Task> step) =>
             _roots is null ? Task.CompletedTask : pace.RetryAsync(() => step(_roots), cancellationToken);
@@ -142,16 +142,31 @@ internal sealed class Importer
     /// A register that changes more often than a round trip takes lets no attempt of the import through. That is a
     /// conflict with its writer, and no reason to leave the other registers out.
     /// </summary>
-    private static async Task<ImportResult> UnlessBusyAsync(Task<ImportResult> import)
+    private static async Task<ImportResult> UnlessBusyAsync(
+        Pace pace, Func<Task<ImportResult>> import, CancellationToken cancellationToken)
     {
+        var isInDoubt = false;
         try
         {
-            return await import;
+            return await pace.RetryAsync(TryAsync, cancellationToken);
         }
         catch (RegisterException failure)
-            when (failure.Outcome is Outcome.Unavailable { WasOutbid: true, Unreadable: false })
+            when (!isInDoubt && failure.Outcome is Outcome.Unavailable { WasOutbid: true, Unreadable: false })
         {
             return ImportResult.Conflict;
+        }
+
+        async Task<ImportResult> TryAsync()
+        {
+            try
+            {
+                return await import();
+            }
+            catch (RegisterOutcomeUnknownException)
+            {
+                isInDoubt = true; // A conflict would say that the register has stayed as it was (rule 11).
+                throw;
+            }
         }
     }
 

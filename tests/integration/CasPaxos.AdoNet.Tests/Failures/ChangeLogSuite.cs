@@ -155,6 +155,29 @@ public abstract class ChangeLogSuite(FailingServers servers) : FailureSuite(serv
         await BeginsAgainAsync(start);
     }
 
+    /// <summary>PostgreSQL drops no role that owns something.</summary>
+    [SkippableFact]
+    public async Task A_log_whose_login_was_dropped_is_incomplete_and_can_be_made_again()
+    {
+        _cluster = await StartOneAsync();
+        if (!IsPostgres)
+        {
+            var user = await UseSiloLoginAsync();
+            var name = new DbConnectionStringBuilder { ConnectionString = user }["User ID"];
+            await Admin.QueryAsync($"GRANT ALL ON *.* TO {name}@localhost");
+            await ResetAsync(isWanted: true, user);
+            Databases[0] = Owner;
+            _cluster = await OpenAsync();
+            await Admin.QueryAsync($"DROP USER {name}@localhost");
+            Assert.False((await ReadAsync(null)).HasJournal);
+        }
+
+        await ResetAsync(isWanted: true);
+
+        await AcceptAsync(_cluster, 2, "v2", 0);
+        Assert.True((await ReadAsync(null)).HasJournal);
+    }
+
     [SkippableFact]
     public async Task An_emptied_table_does_not_answer_although_its_ids_return()
     {

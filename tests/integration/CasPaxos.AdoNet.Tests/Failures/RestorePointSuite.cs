@@ -50,6 +50,22 @@ public abstract class RestorePointSuite(FailingServers servers) : FailureSuite(s
     }
 
     [SkippableFact]
+    public async Task One_log_of_three_causes_no_further_bases()
+    {
+        await using var keeper = await StartAsync();
+        foreach (var slot in (int[])[1, 2])
+        {
+            await ((IChangeLogStore)Replicas.StoresOf(Databases[slot])[0])
+                .ResetChangeLogAsync(_cluster.Configuration.Incarnations[slot], isWanted: false, default);
+        }
+
+        await Eventually.HoldsAsync(async () => await TryStepAsync(keeper) && keeper.State.BaseAt is not null);
+
+        Assert.True(keeper.State.OnlyBases);
+        Assert.DoesNotContain(_warnings, static text => text.Contains("Too few replicas"));
+    }
+
+    [SkippableFact]
     [Trait("Category", "Slow")]
     public async Task Under_load_each_restore_point_has_what_was_acknowledged_although_servers_restart()
     {

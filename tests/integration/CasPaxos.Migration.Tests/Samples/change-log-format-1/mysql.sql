@@ -42,10 +42,11 @@ CREATE TRIGGER caspaxos_change_delete AFTER DELETE ON caspaxos_register FOR EACH
 INSERT INTO caspaxos_change (register_key, ballot) VALUES (OLD.register_key, '')//
 
 -- A silo's login may not see triggers. So a reader empties entry 1, and this trigger fills it again: with the format,
--- and the times at which the three others were created. Usually the row stays as it was, and nothing is written.
+-- and the times at which all four were created. Usually the row stays as it was, and nothing is written.
 CREATE TRIGGER caspaxos_change_check BEFORE UPDATE ON caspaxos_change FOR EACH ROW
 SET NEW.ballot = (
-    SELECT IF(COUNT(*) = 3, CONCAT('1 ', GROUP_CONCAT(UNIX_TIMESTAMP(created) ORDER BY trigger_name)), '')
+    SELECT IF(COUNT(*) = 4, CONCAT('1 ', GROUP_CONCAT(UNIX_TIMESTAMP(created) ORDER BY trigger_name)), '')
       FROM information_schema.triggers
-     WHERE event_object_schema = DATABASE() AND event_object_table = 'caspaxos_register'
-       AND trigger_name IN ('caspaxos_change_insert', 'caspaxos_change_update', 'caspaxos_change_delete'))//
+     WHERE event_object_schema = DATABASE() AND event_object_table IN ('caspaxos_register', 'caspaxos_change')
+       AND trigger_name IN (
+           'caspaxos_change_insert', 'caspaxos_change_update', 'caspaxos_change_delete', 'caspaxos_change_check'))//
