@@ -53,10 +53,18 @@ internal sealed class Lister(RegisterClient client)
     {
         var scan = await ScanAsync(query with { Limit = rows }, awaited: default, isPatient: false, cancellationToken);
         var page = new PageBuilder(query, scan.Configuration);
-        var end = scan.Next;
+        var (end, last) = (scan.Next, query.After);
         foreach (var group in scan.Rows.Where(
             group => query.OfParts ? PartKeys.Contains(group.Key.Text) : !SystemKeys.Contains(group.Key)))
         {
+            // Slots that lack different registers list more of them together than each one does.
+            if (page.Count == query.Limit)
+            {
+                end = last;
+                break;
+            }
+
+            last = group.Key;
             var intact = Intact(group, query.WithValues);
             page.Add(group.Key, intact, isDamaged: intact.Length < group.Count());
             if (rows > query.Limit && page.Count == query.Limit)

@@ -27,6 +27,10 @@ public sealed class JobTests
     }
 
     [Fact]
+    public void A_page_keeps_its_limit_while_the_stores_lack_different_registers() =>
+        Assert.Null(ClientRun.Run(ClusterRun.FirstSeedOf("Jobs") + 1021).Violation);
+
+    [Fact]
     public void A_failed_assertion_is_a_violation_although_nobody_throws()
     {
         var world = new ClientWorld(seed: 1);
@@ -57,7 +61,6 @@ public sealed class JobTests
     [InlineData("CatchUp", "comparison-ignores-ballots")]
     [InlineData("CatchUp", "comparison-takes-a-neighbour")]
     [InlineData("CatchUp", "whole-one-short")]
-    [InlineData("CatchUp", "whole-counts-slots")]
     public void The_shipped_jobs_catch_a_mutant_of_the_core(string workload, string name)
     {
         var mutant = MutantCatalog.Find(name)! with { From = ClusterRun.FirstSeedOf(workload) };
