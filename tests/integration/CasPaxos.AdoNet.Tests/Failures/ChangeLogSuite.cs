@@ -272,10 +272,21 @@ public abstract class ChangeLogSuite(FailingServers servers) : FailureSuite(serv
         await Admin.QueryAsync(IsPostgres ? "DROP SCHEMA caspaxos_log CASCADE" : "DO 0", Database);
         await loadAsync();
 
-        // PostgreSQL refuses the replica. In MySQL a single replica has no witness, and serves.
-        JournalPage? page = null;
-        await Record.ExceptionAsync(async () => page = await ReadAsync(start));
-        Assert.Null(page?.Changes);
+        if (IsPostgres)
+        {
+            await RefusedAsync(Acceptor, "lost promises");
+            await Assert.ThrowsAsync<AcceptorUnavailableException>(() => ReadAsync(start));
+            return;
+        }
+
+        // A dump brings the triggers back. A single replica has no witness that would end it, so it serves.
+        foreach (var trigger in ScriptOf("sql/change-log").Where(static one => one.Contains("ON caspaxos_register")))
+        {
+            await Admin.QueryAsync(trigger, Database);
+        }
+
+        await HasAsync(Acceptor, 1, "v1");
+        await BeginsAgainAsync(start);
     }
 
     private static CopiedRow Row(string key, Ballot accepted) => new(new(key), accepted);
@@ -294,7 +305,7 @@ public abstract class ChangeLogSuite(FailingServers servers) : FailureSuite(serv
         : File.ReadAllText(Checkout.PathOf(folder, "mysql.sql")).Split("//")[1..^1];
 
     /// <summary>Makes one replica with a log, and returns its position.</summary>
-    private async Task<long> StartAsync()
+    protected async Task<long> StartAsync()
     {
         _cluster = await StartOneAsync();
         await ResetAsync(isWanted: true);
@@ -312,7 +323,7 @@ public abstract class ChangeLogSuite(FailingServers servers) : FailureSuite(serv
         return Databases[0];
     }
 
-    private Task ResetAsync(bool isWanted, string? login = null) => ((IChangeLogStore)Replicas.StoresOf(
+    protected Task ResetAsync(bool isWanted, string? login = null) => ((IChangeLogStore)Replicas.StoresOf(
         login ?? Owner)[0]).ResetChangeLogAsync(_cluster.Slots[0].Incarnation, isWanted, default);
 
     private Task<JournalPage> ReadAsync(long? position) => Log.ReadChangesAsync(epoch: 1, position, default);
@@ -343,7 +354,29 @@ public sealed class ChangeLogOnPostgres(PostgresServers servers)
 public sealed class ChangeLogOnMariaDb(MariaDbServers servers) : ChangeLogSuite(servers), IClassFixture<MariaDbServers>;
 
 [Trait("Category", "Slow")]
-public sealed class ChangeLogOnMySql(MySqlServers84 servers) : ChangeLogSuite(servers), IClassFixture<MySqlServers84>;
+public sealed class ChangeLogOnMySql(MySqlServers84 servers) : ChangeLogSuite(servers), IClassFixture<MySqlServers84>
+{
+    /// <summary>Only this server of the tests has a binary log.</summary>
+    [SkippableFact]
+    public async Task A_binary_log_needs_rows_and_a_further_right()
+    {
+        await StartAsync();
+        var user = NewName();
+        await Admin.CreateLoginAsync(user, "secret");
+        await ResetAsync(isWanted: false);
+        await Admin.QueryAsync($"GRANT ALL ON {Database}.* TO {user}@localhost");
+
+        var denied = await Assert.ThrowsAsync<ClusterException>(
+            () => ResetAsync(isWanted: true, Admin.ConnectionString(Database, user, "secret")));
+
+        Assert.Contains("SET GLOBAL log_bin_trust_function_creators", denied.Message, StringComparison.Ordinal);
+        await WhileAsync(
+            on => Admin.QueryAsync($"SET GLOBAL binlog_format = '{(on ? "STATEMENT" : "ROW")}'"),
+            async () => Assert.Contains(
+                "ROW or MIXED", (await Assert.ThrowsAsync<ClusterException>(() => ResetAsync(true))).Message));
+        await ResetAsync(isWanted: true);
+    }
+}
 
 [Trait("Category", "Slow")]
 public sealed class ChangeLogOnMariaDbWithOldestDriver(MariaDbServersWithOldestDriver servers)

@@ -1,6 +1,5 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Registers.Acceptors;
-using CasPaxos.Testing;
 using static CasPaxos.Testing.Acceptors.AcceptorCalls;
 
 namespace CasPaxos.AdoNet.Tests.Failures;
