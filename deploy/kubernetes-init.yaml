@@ -1,4 +1,4 @@
-# scripts/manifests.sh has generated this from the Helm chart (d4c1ae1eb9c79aa8). README.md has the steps.
+# scripts/manifests.sh has generated this from the Helm chart (04af6e4f632b0530). README.md has the steps.
 # Initialises the nodes, once in the life of the cluster. Keep this job out of anything that applies manifests again by
 # itself: after the loss of all volumes, it would make an empty cluster that looks healthy.
 apiVersion: batch/v1

@@ -1,4 +1,5 @@
 # What each value may be. A values.schema.json could not name the remedy.
+# isSecret: a wrong value is not quoted, because it may be a connection string.
 name: {kind: text, pattern: '^([a-z]([-a-z0-9]*[a-z0-9])?)?$', is: "lower-case letters, digits and dashes"}
 image.repository: {kind: text, pattern: '^([^\s/]+/)*[^\s:/@]+$', is: "the name of an image without its tag"}
 image.tag: {kind: text, pattern: '^\w[\w.-]*(@sha256:[0-9a-f]{64})?$', is: 'a tag in quotes, such as "1.10"'}
@@ -18,6 +19,9 @@ nodes.storage.size:
   is: "a size of at least 2Gi, such as 10Gi or 1Ti"
 nodes.storage.className: &name
   {kind: text, pattern: '^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$', is: 'the name of an object of Kubernetes, or ""'}
+databases.existingSecret:
+  {kind: text, pattern: '^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$', is: 'the name of a Secret, or ""', isSecret: true}
+databases.keys: {kind: words, is: "a list such as [db0, db1, db2]", isSecret: true}
 nodes.resources: &resources {kind: map, keys: [requests, limits, claims]}
 nodes.nodeSelector: {kind: map}
 nodes.tolerations: &tolerations {kind: list, is: "a list such as [{key: orleans, operator: Exists}]"}

@@ -14,7 +14,15 @@ imagePullSecrets: []
 clusterId: caspaxos
 serviceId: caspaxos
 
-# The silos that store the data: a StatefulSet.
+# Keeps the replicas in databases. The StatefulSet then has one pod for each database, and no volumes.
+databases:
+  # A Secret with the connection strings. Default: the nodes store the data. A release cannot switch between the two.
+  existingSecret: ""
+  # Its entries, one for each replica.
+  keys: [db0, db1, db2]
+
+# The silos that store the data: a StatefulSet. With databases, replicas, members, drainedTo, stopDelaySeconds and
+# storage do not apply.
 nodes:
   # Each pod needs a machine of its own.
   replicas: 4
@@ -53,9 +61,9 @@ silos:
   nodeSelector: {}
   tolerations: []
 
-# The job that makes a new cluster from the empty nodes.
+# The job that makes a new cluster from the empty nodes or databases.
 init:
-  # install: in 'helm install' if no volume of an earlier installation exists, and in upgrades until it has succeeded.
+  # install: in 'helm install' if there is no trace of an earlier installation, and in upgrades until it has succeeded.
   # never: for a restore. now: for 'helm template --show-only templates/init-job.yaml'.
   when: install
 
@@ -116,7 +124,7 @@ settings:
 # How long a deleted pod still gets requests before it is told to stop, so that the Service has dropped it.
 drainSeconds: 5
 
-# These go into the pods of all silos as they are.
+# These go into the pods of all silos as they are. With databases, the init and 'helm test' get the first four too.
 env: []
 envFrom: []
 volumes: []

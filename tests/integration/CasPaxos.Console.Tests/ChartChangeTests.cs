@@ -17,6 +17,7 @@ public sealed class ChartChangeTests
         ("nodes.storage.className=fast", "must stay \"\""),
         ("nodes.replicas=3", "caspaxos cluster drain"),
         ("init.when=now", "would make an empty cluster"),
+        ("databases.existingSecret=logins", "the data of shop is in nodes"),
     ];
 
     [SkippableFact]
@@ -45,6 +46,8 @@ public sealed class ChartChangeTests
         await plane.HelmAsync("uninstall", "shop");
         var renamed = await plane.TryHelmAsync(["install", .. chart, "--set=tls.siloName=other"]);
         Assert.Contains("tls.siloName is other, but", renamed.Output);
+        var moved = await plane.TryHelmAsync(["install", .. chart, "--set=databases.existingSecret=logins"]);
+        Assert.Contains("the data of shop is in nodes", moved.Output);
         Assert.Contains("No job initialises the nodes", await plane.HelmAsync(["install", .. chart]));
         Assert.Equal("", await plane.RunAsync("get", "jobs", "-oname"));
         Assert.Equal(secrets, await ReadSecretsAsync());

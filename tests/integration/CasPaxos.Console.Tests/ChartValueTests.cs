@@ -47,12 +47,54 @@ public sealed class ChartValueTests
     [InlineData("env: [{name: CASPAXOS__CLUSTER__NODE, value: a}]", "the chart sets it")]
     [InlineData("settings: {'Orleans:ServiceId': a}", "the chart sets it")]
     [InlineData("podLabels: {app.kubernetes.io/name: a}", "Use another label")]
+    [InlineData("databases: {keys: [a, b, c]}", "Set databases.existingSecret")]
+    [InlineData("databases: {existingSecret: a, keys: [a, b]}", "3 to 9 different entries")]
+    [InlineData("databases: {existingSecret: a, keys: [a, b, a]}", "3 to 9 different entries")]
+    [InlineData("{databases: {existingSecret: a}, nodes: {replicas: 5}}", "nodes.replicas is 5, but has no effect")]
+    [InlineData("{databases: {existingSecret: a}, nodes: {storage: {className: b}}}", "className is b, but has no")]
+    [InlineData("{databases: {existingSecret: a}, settings: {CasPaxos: {Slot: 1}}}", "the chart sets it")]
+    [InlineData("databases: {existingSecret: a, keys: [a, b, Password=hidden]}", "keys[2] must be the name")]
+    [InlineData("databases: {keys: Password=hidden}", "databases.keys must be a list")]
+    [InlineData("databases: {existingSecret: Password=hidden}", "must be the name of a Secret")]
+    [InlineData("databases: [Password=hidden]", "must be a map")]
     public async Task A_wrong_value_is_refused_with_the_remedy(string values, string remedy)
     {
         var (succeeded, output) = await RenderAsync(values);
 
         Assert.False(succeeded);
         Assert.Contains(remedy, output);
+        Assert.DoesNotContain("hidden", output);
+    }
+
+    [SkippableFact]
+    public async Task With_databases_no_pod_has_a_claim_and_all_get_the_Secret_and_the_files_of_the_user()
+    {
+        var (succeeded, output) = await RenderAsync(
+            """
+            databases: {existingSecret: logins, keys: [a, b, c, d, e]}
+            init: {when: now}
+            silos: {enabled: true}
+            volumes: [{name: authority, configMap: {name: authority}}]
+            volumeMounts: [{name: authority, mountPath: /etc/authority}]
+            """);
+
+        Assert.True(succeeded, output);
+        var objects = KubernetesYaml.LoadAllFromString(output, strict: true);
+        var set = objects.OfType<V1StatefulSet>().Single().Spec;
+        Assert.True(set is { Replicas: 5, VolumeClaimTemplates: null });
+        V1PodSpec[] pods =
+        [
+            set.Template.Spec, objects.OfType<V1Deployment>().Single().Spec.Template.Spec,
+            objects.OfType<V1Job>().Single().Spec.Template.Spec, objects.OfType<V1Pod>().Single().Spec,
+        ];
+        Assert.All(pods, static pod =>
+        {
+            var entries = pod.Containers[0].Env.Select(static one => one.ValueFrom?.SecretKeyRef);
+            Assert.Equal("abcde", string.Concat(entries.Where(one => one?.Name == "logins").Select(one => one!.Key)));
+            Assert.Contains(pod.Volumes, static volume => volume.Name == "authority");
+            Assert.Equal(
+                pod.Volumes.Select(static one => one.Name), pod.Containers[0].VolumeMounts.Select(one => one.Name));
+        });
     }
 
     [SkippableFact]
@@ -160,11 +202,12 @@ public sealed class ChartValueTests
                 File.ReadAllText(folder.PathOf(name)), File.ReadAllText(Checkout.PathOf("deploy", name))));
     }
 
-    [SkippableFact]
-    public async Task The_values_of_the_template_are_accepted()
+    [SkippableTheory]
+    [InlineData("templates/caspaxos/values.yaml")]
+    [InlineData("templates/caspaxos/Databases/values.yaml")]
+    public async Task The_values_of_the_template_are_accepted(string file)
     {
-        var (succeeded, output) =
-            await RenderAsync(await File.ReadAllTextAsync(Checkout.PathOf("templates", "caspaxos", "values.yaml")));
+        var (succeeded, output) = await RenderAsync(await File.ReadAllTextAsync(Checkout.PathOf(file)));
 
         Assert.True(succeeded, output);
         var nodes = KubernetesYaml.LoadAllFromString(output, strict: true).OfType<V1StatefulSet>().Single();

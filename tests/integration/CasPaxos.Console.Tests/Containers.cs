@@ -59,12 +59,15 @@ internal sealed class Containers(ControlPlane plane)
                 { FieldRef.FieldPath: "metadata.name" } => pod.Name(),
                 { FieldRef.FieldPath: "status.podIP" } => "127.0.0.1",
                 { FieldRef.FieldPath: var label } => pod.GetLabel(label.Split('\'')[1]) ?? "",
-                _ => Mount(variable.Value).Replace("$(POD)", pod.Name()).Replace("*:8080", $"127.0.0.1:{http}"),
+                _ => Expand(Mount(variable.Value)).Replace("*:8080", $"127.0.0.1:{http}"),
             });
             Assert.DoesNotContain(".caspaxos-nodes", variables[variable.Name]);
         }
 
         return variables;
+
+        string Expand(string value) =>
+            variables.Aggregate(value, static (text, earlier) => text.Replace($"$({earlier.Key})", earlier.Value));
 
         string Mount(string value) => value[0] != '/' ? value
             : paths.Where(path => value.StartsWith(path.Key, StringComparison.Ordinal))

@@ -3,9 +3,9 @@
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "caspaxos.name" .) -}}
 {{- $env := dict "Silo__ClusterId" "caspaxos" "Silo__ServiceId" "caspaxos" -}}
 {{- range (first .spec.template.spec.containers).env }}{{ $_ := set $env .name .value }}{{ end -}}
-{{- $claim := (first .spec.volumeClaimTemplates).spec -}}
 {{- $values := $.Values -}}
-{{- $size := $claim.resources.requests.storage -}}
+{{- $claim := .spec.volumeClaimTemplates | default (list dict) | first | dig "spec" dict -}}
+{{- $size := dig "resources" "requests" "storage" (toString $values.nodes.storage.size) $claim -}}
 {{- if eq (include "caspaxos.bytes" $size) (include "caspaxos.bytes" (toString $values.nodes.storage.size)) -}}
 {{- $size = $values.nodes.storage.size -}}
 {{- end -}}
@@ -24,7 +24,8 @@
 {{- end -}}
 {{- end -}}
 {{- $replicas := int $values.nodes.replicas -}}
-{{- if and (lt $replicas (int .spec.replicas)) (ne $replicas (int $values.nodes.drainedTo)) }}
+{{- if $values.databases.existingSecret -}}
+{{- else if and (lt $replicas (int .spec.replicas)) (ne $replicas (int $values.nodes.drainedTo)) }}
 - nodes.replicas is {{ $replicas }}, but there are {{ .spec.replicas }} pods, and any of them may be a member.
   Run 'caspaxos cluster drain' for the pods from number {{ $replicas }} on. Then set nodes.drainedTo={{ $replicas }}.
 {{- else if and (gt $replicas (int .spec.replicas)) (int $values.nodes.drainedTo) }}
@@ -45,25 +46,29 @@
 {{- end -}}
 {{- end -}}
 
-{{/* Refuses values that do not fit the volumes of an earlier installation. */}}
+{{/* Refuses values that do not fit the data of an earlier installation. */}}
 {{- define "caspaxos.checkVolumes" -}}
 {{- $name := include "caspaxos.name" . -}}
-{{- with include "caspaxos.volumeCount" . | atoi -}}
+{{- $count := include "caspaxos.volumeCount" . | atoi -}}
+{{- with include "caspaxos.formerStore" . -}}
 {{- $values := $.Values -}}
+{{- $isNodes := eq . "nodes" -}}
 {{- $wanted := dict "clusterId" $values.clusterId "serviceId" $values.serviceId "tls.enabled" $values.tls.enabled -}}
 {{- if and $values.tls.enabled (not $values.tls.existingSecret) -}}
 {{- $_ := set $wanted "tls.siloName" $values.tls.siloName -}}
 {{- end -}}
 {{- range $key, $was := include "caspaxos.volumeRecord" $ | fromJson -}}
 {{- if and (hasKey $wanted $key) (ne (toString (get $wanted $key)) $was) }}
-- {{ $key }} is {{ get $wanted $key }}, but the data on the volumes was stored with {{ $was }}. Set that again.
-  To begin anew without that data, delete the claims data-{{ $name }}-0 and so on.
+- {{ $key }} is {{ get $wanted $key }}, but the data {{ ternary "on the volumes" "in the databases" $isNodes }}
+  {{- "" }} was stored with {{ $was }}. Set that again.
+  To begin anew without that data, delete
+  {{- if $isNodes }} the claims data-{{ $name }}-0 and so on.{{ else }} the Secret {{ $name }}-volumes.{{ end }}
 {{- end -}}
 {{- end -}}
 {{- $replicas := int $values.nodes.replicas -}}
-{{- if and (lt $replicas .) (ne $replicas (int $values.nodes.drainedTo)) }}
-- nodes.replicas is {{ $replicas }}, but there are volumes of {{ . }} pods, and any of them may be a member.
-  Set nodes.replicas={{ . }}. If you have drained the pods from number {{ $replicas }} on, set
+{{- if and $isNodes (lt $replicas $count) (ne $replicas (int $values.nodes.drainedTo)) }}
+- nodes.replicas is {{ $replicas }}, but there are volumes of {{ $count }} pods, and any of them may be a member.
+  Set nodes.replicas={{ $count }}. If you have drained the pods from number {{ $replicas }} on, set
   nodes.drainedTo={{ $replicas }} instead.
 {{- end -}}
 {{- end -}}

@@ -25,12 +25,14 @@
   {{- $value := index $.values $key -}}
   {{- if hasKey $.rules $path -}}
     {{- with include "caspaxos.findDemand" (dict "value" $value "rule" (get $.rules $path)) -}}
-      {{- printf "\n- %s is %s, but must be %s." $path (toJson $value) . -}}
+      {{- $shown := (get $.rules $path).isSecret | empty | ternary (printf " is %s, but" (toJson $value)) "" -}}
+      {{- printf "\n- %s%s must be %s." $path $shown . -}}
     {{- end -}}
   {{- else if kindIs "map" $value -}}
     {{- include "caspaxos.checkGroup" (dict "path" (print $path ".") "values" $value "rules" $.rules) -}}
   {{- else -}}
-    {{- printf "\n- %s is %s, but must be a map, as 'helm show values' prints it." $path (toJson $value) -}}
+    {{- $shown := eq $path "databases" | ternary (print "a " (kindOf $value)) (toJson $value) -}}
+    {{- printf "\n- %s is %s, but must be a map, as 'helm show values' prints it." $path $shown -}}
   {{- end -}}
 {{- end -}}
 {{- end -}}
@@ -74,6 +76,7 @@
 {{- if not (regexMatch "^[a-z]([-a-z0-9]{0,44}[a-z0-9])?$" $name) }}
 - The name {{ $name }} must begin with a letter, and have at most 46 letters, digits and dashes. Set another name.
 {{- end -}}
+{{- include "caspaxos.checkDatabases" . -}}
 {{- with .Values -}}
 {{- if lt (int .nodes.replicas) (int .nodes.members) }}
 - nodes.replicas is {{ .nodes.replicas }}, but each of the {{ .nodes.members }} nodes.members needs a pod. Raise it.
@@ -121,7 +124,7 @@
 - cli.command is empty. Name the program, such as [caspaxos].
 {{- end -}}
 {{- if and (eq .init.when "now") $.Release.IsUpgrade }}
-- init.when is now, so an upgrade after the loss of all volumes would make an empty cluster. Set it to never.
+- init.when is now, so an upgrade after the loss of all replicas would make an empty cluster. Set it to never.
 {{- end -}}
 {{- range $label := list "app.kubernetes.io/name" "app.kubernetes.io/part-of" -}}
 {{- range $path, $labels := dict "podLabels" $.Values.podLabels "cli.podLabels" $.Values.cli.podLabels -}}

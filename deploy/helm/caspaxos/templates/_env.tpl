@@ -21,8 +21,12 @@
 - {name: Silo__Tls__AuthorityPath, value: /etc/caspaxos/tls/ca.crt}
 - {name: Silo__Tls__SiloName, value: {{ quote .Values.tls.siloName }}}
 {{- end }}
+{{- if include "caspaxos.hasDatabases" . }}
+{{- include "caspaxos.databaseEnv" . }}
+{{- else }}
 {{- range $number, $address := include "caspaxos.seeds" . | splitList "\n" }}
 - {name: CasPaxos__Cluster__Nodes__{{ $number }}, value: {{ quote $address }}}
+{{- end }}
 {{- end }}
 {{- if .Values.allowSharedServer }}
 - {name: CasPaxos__Cluster__AllowSharedServer, value: "true"}
@@ -50,14 +54,20 @@
 {{- end }}
 # For 'kubectl exec {{ include "caspaxos.name" . }}-0 -- caspaxos …'. The command finds further members through these.
 {{ include "caspaxos.directEnv" . }}
+{{- if include "caspaxos.hasDatabases" . }}{{ include "caspaxos.commandTlsEnv" . }}{{ end }}
 {{- end -}}
 
 {{- define "caspaxos.nodeEnv" -}}
+{{- if include "caspaxos.hasDatabases" . -}}
+- name: CasPaxos__Slot # So the acceptors of the databases run on distinct silos.
+  valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
+{{- else -}}
 - {name: CasPaxos__Cluster__Node, value: {{ include "caspaxos.address" (list . "$(POD)") | quote }}}
 - {name: CasPaxos__Cluster__CanBeSpare, value: "true"}
 - {name: CasPaxos__Cluster__DataDirectory, value: /var/lib/caspaxos/store}
 {{- if eq .Values.nodes.updateStrategy "RollingUpdate" }}
 - {name: CasPaxos__Cluster__StopDelayMax, value: "{{ .Values.nodes.stopDelaySeconds }}s"}
+{{- end }}
 {{- end }}
 {{- end -}}
 
@@ -76,8 +86,11 @@
 {{- end -}}
 {{- end -}}
 
-{{/* Lets the command caspaxos reach the nodes themselves. */}}
+{{/* Lets the command caspaxos reach the nodes or databases themselves. */}}
 {{- define "caspaxos.directEnv" -}}
+{{- if include "caspaxos.hasDatabases" . -}}
+{{- include "caspaxos.databaseList" (list . "CASPAXOS_DIRECT") -}}
+{{- else -}}
 - name: CASPAXOS_DIRECT
   value: >-
     {{- include "caspaxos.seeds" . | nindent 4 }}
@@ -86,6 +99,7 @@
 - {name: CASPAXOS_ALLOW_SHARED_SERVER, value: "true"}
 {{- end }}
 {{- include "caspaxos.commandTlsEnv" . }}
+{{- end }}
 {{- end -}}
 
 {{- define "caspaxos.commandTlsEnv" -}}

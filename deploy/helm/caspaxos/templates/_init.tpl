@@ -3,7 +3,10 @@
 {{- if eq .Values.init.when "now" -}}
   true
 {{- else if and (eq .Values.init.when "install") (include "caspaxos.isConnected" .) -}}
-  {{- if .Release.IsUpgrade -}}
+  {{- if include "caspaxos.hasDatabases" . -}}
+    {{- /* The job runs before the record and the pods are made. So without either, no silo has stored anything. */ -}}
+    {{- if not (include "caspaxos.formerStore" .) }}true{{ end -}}
+  {{- else if .Release.IsUpgrade -}}
     {{- include "caspaxos.awaitsInit" . -}}
   {{- else if eq (include "caspaxos.volumeCount" .) "0" -}}
     true
@@ -11,9 +14,10 @@
 {{- end -}}
 {{- end -}}
 
-{{/* A job can neither change nor start again, so each upgrade replaces it by one with another name. */}}
+{{/* A job can neither change nor start again, so each upgrade replaces it by one with another name, or a hook. */}}
 {{- define "caspaxos.initJob" -}}
-{{ include "caspaxos.name" . }}-init{{ if .Release.IsUpgrade }}-{{ .Release.Revision }}{{ end }}
+{{ include "caspaxos.name" . }}-init
+{{- if and .Release.IsUpgrade (not (include "caspaxos.hasDatabases" .)) }}-{{ .Release.Revision }}{{ end }}
 {{- end -}}
 
 {{/* Empty unless the installation's init is still open. In doubt it is empty, because an init can hide a loss. */}}

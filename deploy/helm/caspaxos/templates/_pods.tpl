@@ -71,7 +71,8 @@ tolerations: {{ toJson . }}
 {{- $isNode := last . -}}
 {{- with first . -}}
 {{- $own := ternary .Values.nodes .Values.silos $isNode -}}
-{{- $delay := and $isNode (eq .Values.nodes.updateStrategy "RollingUpdate") | ternary $own.stopDelaySeconds 0 -}}
+{{- $hasStore := and $isNode (not (include "caspaxos.hasDatabases" .)) -}}
+{{- $delay := and $hasStore (eq .Values.nodes.updateStrategy "RollingUpdate") | ternary $own.stopDelaySeconds 0 -}}
 {{- $scheme := include "caspaxos.httpScheme" . | upper -}}
 terminationGracePeriodSeconds: {{ add 60 .Values.drainSeconds $delay }}
 shareProcessNamespace: true # As process 1, an evicted silo might be unable to end itself.
@@ -84,7 +85,7 @@ containers:
   - name: silo
     image: {{ include "caspaxos.image" . }}
     ports:
-      {{- if $isNode }}
+      {{- if $hasStore }}
       - {name: node, containerPort: 7070}
       {{- end }}
       - {name: http, containerPort: 8080}
@@ -125,7 +126,7 @@ containers:
       {{- $own.resources | default dict | toYaml | nindent 6 }}
     {{- include "caspaxos.containerBasics" . | nindent 4 }}
     volumeMounts:
-      {{- if $isNode }}
+      {{- if $hasStore }}
       - {name: data, mountPath: /var/lib/caspaxos}
       {{- end }}
       - {name: temporary, mountPath: /tmp}
@@ -163,6 +164,10 @@ volumes:
 {{- $arguments := index . 1 -}}
 {{- $env := last . -}}
 {{- with first . -}}
+{{- /* A connection string may need your files and variables. The init of databases precedes our Secrets. */ -}}
+{{- $hasDatabases := include "caspaxos.hasDatabases" . -}}
+{{- $yours := $hasDatabases | empty | ternary dict .Values -}}
+{{- $hasTls := and .Values.tls.enabled (not (and $hasDatabases (eq (first $arguments) "init"))) -}}
 restartPolicy: Never
 {{ include "caspaxos.podBasics" . }}
 {{- include "caspaxos.placement" .Values.nodes }}
@@ -172,15 +177,31 @@ containers:
     command: {{ concat .Values.cli.command $arguments | toJson }}
     env:
       {{- nindent 6 $env }}
+      {{- range $yours.env }}
+      - {{ toJson . }}
+      {{- end }}
+    {{- with $yours.envFrom }}
+    envFrom: {{ toJson . }}
+    {{- end }}
     resources:
       requests: {cpu: 100m, memory: 128Mi}
       limits: {memory: 512Mi}
     {{- include "caspaxos.containerBasics" . | nindent 4 }}
-{{- if .Values.tls.enabled }}
+{{- if or $hasTls $yours.volumes }}
     volumeMounts:
+      {{- if $hasTls }}
       - {name: tls, mountPath: /etc/caspaxos/tls, readOnly: true}
+      {{- end }}
+      {{- range $yours.volumeMounts }}
+      - {{ toJson . }}
+      {{- end }}
 volumes:
+  {{- if $hasTls }}
   - {name: tls, secret: {secretName: {{ include "caspaxos.tlsSecret" . | quote }}, defaultMode: 288}}
+  {{- end }}
+  {{- range $yours.volumes }}
+  - {{ toJson . }}
+  {{- end }}
 {{- end }}
 {{- end -}}
 {{- end -}}

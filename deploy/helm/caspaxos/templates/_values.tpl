@@ -13,9 +13,15 @@
 {{- end -}}
 {{- end -}}
 
-{{/* 'helm upgrade --reuse-values' keeps the defaults of the first chart, and that of 0.6 lacks these. */}}
+{{/* 'helm upgrade --reuse-values' keeps the defaults of the first chart, and earlier ones lack these. */}}
 {{- define "caspaxos.addNewValues" -}}
 {{- $values := .Values -}}
+{{- if not (hasKey $values "databases") }}{{ $_ := set $values "databases" dict }}{{ end -}}
+{{- if kindIs "map" $values.databases -}}
+  {{- range $key, $default := dict "existingSecret" "" "keys" (list "db0" "db1" "db2") -}}
+    {{- if not (hasKey $values.databases $key) }}{{ $_ := set $values.databases $key $default }}{{ end -}}
+  {{- end -}}
+{{- end -}}
 {{- if and (kindIs "map" $values.cli)
   (not (and (hasKey $values "admissionPolicy") (hasKey $values.cli "podLabels"))) -}}
   {{- $defaults := list

@@ -1,7 +1,12 @@
 {{- include "caspaxos.check" . -}}
 {{- define "caspaxos.checkEnv" -}}
 {{- $secret := include "caspaxos.secret" . | quote -}}
+{{- if include "caspaxos.hasDatabases" . -}}
+{{ include "caspaxos.databaseEnv" . | trim }}
+{{ include "caspaxos.databaseList" (list . "CASPAXOS_CLUSTERING_DATABASES") }}
+{{- else -}}
 - {name: CASPAXOS_NODES, value: {{ include "caspaxos.seeds" . | replace "\n" "," | quote }}}
+{{- end }}
 - {name: CASPAXOS_CLUSTER_ID, value: {{ quote .Values.clusterId }}}
 - {name: CASPAXOS_SERVICE_ID, value: {{ quote .Values.serviceId }}}
 - {name: CASPAXOS_SECRET, valueFrom: {secretKeyRef: {name: {{ $secret }}, key: client}}}

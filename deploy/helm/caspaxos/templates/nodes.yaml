@@ -1,6 +1,10 @@
 {{- include "caspaxos.check" . -}}
-{{- with include "caspaxos.checkChange" . }}{{ fail (printf "The installed cluster forbids this:%s" .) }}{{ end -}}
+{{- with or (include "caspaxos.checkStore" .) (include "caspaxos.checkChange" .) -}}
+{{- fail (printf "The installed cluster forbids this:%s" .) -}}
+{{- end -}}
 {{- $name := include "caspaxos.name" . -}}
+{{- $hasStores := not (include "caspaxos.hasDatabases" .) -}}
+{{- $members := ternary .Values.nodes.members (len (.Values.databases.keys | default list)) $hasStores -}}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -20,10 +24,14 @@ metadata:
     caspaxos/drained-to: {{ quote .Values.nodes.drainedTo }}
   {{- end }}
 spec:
+  {{- if $hasStores }}
   # Further pods are spares. They replace a member that is down for ten minutes, or form shards after 'cluster grow'.
   # Run 'cluster drain' before you lower the number: Kubernetes removes the last pods at once, in spite of the budget.
   replicas: {{ .Values.nodes.replicas }}
   persistentVolumeClaimRetentionPolicy: {whenScaled: Retain, whenDeleted: Retain} # So such a mistake loses no data.
+  {{- else }}
+  replicas: {{ $members }} # One for each database.
+  {{- end }}
   serviceName: {{ $name }}-nodes
   podManagementPolicy: Parallel # The first pod cannot become ready alone.
   # A rolling update of parallel pods deletes one even while another is down, and ignores the disruption budget.
@@ -31,7 +39,9 @@ spec:
   # So a change restarts nothing by itself: run roll.sh after it.
   updateStrategy: {type: OnDelete}
   {{- else }}
+  {{- if $hasStores }}
   # So StopDelayMax keeps the store of a deleted pod in service until the others have a quorum without it.
+  {{- end }}
   # Without the partition, a pod that you delete in a stalled rollout may return with its former image.
   updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0}}
   {{- end }}
@@ -68,12 +78,13 @@ spec:
               - key: statefulset.kubernetes.io/pod-name
                 operator: In
                 values:
-                  {{- range until (int .Values.nodes.members) }}
+                  {{- range until (int $members) }}
                   - {{ $name }}-{{ . }}
                   {{- end }}
         {{- end }}
       {{- end }}
       {{- include "caspaxos.siloPod" (list . true) | nindent 6 }}
+  {{- if $hasStores }}
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -84,3 +95,4 @@ spec:
         {{- end }}
         resources:
           requests: {storage: {{ .Values.nodes.storage.size }}}
+  {{- end }}

@@ -19,6 +19,7 @@ spec:
         resourceNames: [{{ $name }}]
         operations: [UPDATE]
   validations:
+    {{- if not (include "caspaxos.hasDatabases" .) }}
     # The number must be there beforehand. The one that an old revision brings along is about an earlier drain.
     - expression: >-
         object.spec.replicas >= oldObject.spec.replicas
@@ -32,6 +33,7 @@ spec:
         object.spec.replicas <= oldObject.spec.replicas
         || !object.metadata.?annotations[?'caspaxos/drained-to'].hasValue()
       message: nodes.drainedTo is set, but the new pods are not drained. Set it to 0.
+    {{- end }}
     - expression: >-
         ['Silo__ClusterId', 'Silo__ServiceId', 'Silo__Tls__SiloName'].all(name,
         object.spec.template.spec.containers[0].env.filter(one, one.name == name).map(one, one.value)

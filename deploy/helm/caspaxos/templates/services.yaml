@@ -14,7 +14,11 @@ spec:
   selector:
     app.kubernetes.io/name: {{ $name }}
   ports:
+    {{- if include "caspaxos.hasDatabases" . }}
+    - {name: silo, port: 11111}
+    {{- else }}
     - {name: node, port: 7070}
+    {{- end }}
 ---
 apiVersion: v1
 kind: Service

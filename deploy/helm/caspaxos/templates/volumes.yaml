@@ -15,6 +15,9 @@ metadata:
     {{- end }}
 immutable: true # 'helm template' cannot compare, so Kubernetes refuses other values.
 {{ if $isHelm }}stringData{{ else }}data{{ end }}:
+  {{- if include "caspaxos.hasDatabases" . }}
+  store: databases # No volume shows that they have had data, so this record alone prevents a second init.
+  {{- end }}
   clusterId: {{ quote .Values.clusterId }}
   serviceId: {{ quote .Values.serviceId }}
   tls.enabled: {{ quote .Values.tls.enabled }}
