@@ -4,12 +4,23 @@ using Shop;
 
 var builder = WebApplication.CreateBuilder(args);
 var cluster = builder.Configuration.GetSection("CasPaxos:Cluster");
+#if (databases)
+await using var databases =
+    builder.Environment.IsDevelopment() && !cluster.Exists() ? await LocalDatabases.StartAsync(builder) : null;
+#endif
 builder.UseOrleans(silo =>
 {
+#if (databases)
+    if (databases is not null)
+    {
+        databases.AddTo(
+            silo,
+#else
     if (builder.Environment.IsDevelopment() && !cluster.Exists())
     {
         silo.UseCasPaxosLocalhostCluster(
             Path.Combine(builder.Environment.ContentRootPath, "data"),
+#endif
             builder.Configuration.GetValue("Orleans:Endpoints:SiloPort", 11111),
             builder.Configuration.GetValue("Orleans:Endpoints:GatewayPort", 30000));
     }
@@ -27,6 +38,13 @@ builder.UseOrleans(silo =>
 builder.Services.AddHealthChecks().AddCasPaxos().AddCasPaxosMayStop();
 
 var app = builder.Build();
+#if (databases)
+if (databases is not null)
+{
+    await databases.InitializeOnceAsync(app.Services);
+}
+
+#endif
 foreach (var tag in (string[])["live", "ready", "may-stop"])
 {
     app.MapHealthChecks($"/health/{tag}", new HealthCheckOptions { Predicate = check => check.Tags.Contains(tag) });

@@ -15,14 +15,21 @@ public sealed class TemplateTests
 
     private static readonly string Source = Checkout.PathOf("templates", "caspaxos");
 
-    [Fact]
-    public async Task The_application_gets_its_name_everywhere()
+    [Theory]
+    [InlineData("", "", "needs no database")]
+    [InlineData("--store mariadb", "MariaDbServer.cs", "install mariadb-server")]
+    [InlineData("--store postgres", "PostgresServer.cs", "install postgresql")]
+    public async Task The_application_gets_its_name_everywhere_and_only_the_files_of_its_store(
+        string option, string server, string readme)
     {
         await using var shell = PageShell.OfNewUser(packages: "");
 
-        await RunAsync(shell, $"dotnet new install '{Source}' && dotnet new caspaxos -o '{Name}'");
+        await RunAsync(shell, $"dotnet new install '{Source}' && dotnet new caspaxos -o '{Name}' {option}");
 
         var folder = Path.Combine(shell.Folder.FullName, Name);
+        var servers = Directory.GetFiles(folder, "*Server.cs", SearchOption.AllDirectories).Select(Path.GetFileName);
+        Assert.Equal(server, string.Join(' ', servers));
+        Assert.Contains(readme, await File.ReadAllTextAsync(Path.Combine(folder, "README.md")));
         var projects = XDocument.Load(Path.Combine(folder, $"{Name}.slnx")).Descendants("Project")
             .Select(project => Path.Combine(folder, project.Attribute("Path")!.Value));
         Assert.Equal(Directory.GetFiles(folder, "*.csproj", SearchOption.AllDirectories).Order(), projects.Order());
