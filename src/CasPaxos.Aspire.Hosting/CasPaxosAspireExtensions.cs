@@ -14,6 +14,7 @@ public static class CasPaxosAspireExtensions
     /// Starts a project several times, as the nodes <c>NAME-0</c>, <c>NAME-1</c> and so on. The project must call
     /// <c>UseCasPaxosCluster</c> with the section <c>CasPaxos:Cluster</c>. Each node gets its folder, ports, secrets,
     /// health check and console link. The first local run initialises the cluster. Publishing fails unless
+    /// the replicas are in <see cref="CasPaxosAspireOptions.Databases"/>, or
     /// <see cref="CasPaxosAspireOptions.HasPersistentDisks"/> is set. A published cluster never initialises itself: run
     /// <c>caspaxos init</c> once.
     /// </summary>
@@ -39,7 +40,10 @@ public static class CasPaxosAspireExtensions
 
     /// <summary>Gives an Orleans client the nodes and the secret of clients, and starts it after the nodes.</summary>
     /// <typeparam name="T">The kind of the client.</typeparam>
-    /// <param name="builder">The client. It must call <c>UseCasPaxosCluster</c> in <c>UseOrleansClient</c>.</param>
+    /// <param name="builder">
+    /// The client. It must call <c>UseCasPaxosCluster</c> in <c>UseOrleansClient</c>. If the replicas are in databases,
+    /// it gets those in the section <c>Orleans:Clustering</c> instead, and calls only <c>UseOrleansClient</c>.
+    /// </param>
     /// <param name="cluster">The cluster.</param>
     public static IResourceBuilder<T> WithReference<T>(
         this IResourceBuilder<T> builder, IResourceBuilder<CasPaxosClusterResource> cluster)
@@ -52,7 +56,7 @@ public static class CasPaxosAspireExtensions
             builder.WaitFor(node);
         }
 
-        return builder.WithEnvironment(cluster.Resource.Describe);
+        return builder.WithEnvironment(cluster.Resource.DescribeToClient);
     }
 
     private static IResourceBuilder<CasPaxosClusterResource> Add(
@@ -68,15 +72,28 @@ public static class CasPaxosAspireExtensions
         options.Validate();
         var cluster = builder
             .AddResource(new CasPaxosClusterResource(
-                name, AddSecret(builder, $"{name}-cluster-secret"), AddSecret(builder, $"{name}-client-secret")))
+                name, AddSecret(builder, $"{name}-cluster-secret"), AddSecret(builder, $"{name}-client-secret"))
+            {
+                Databases = [.. options.Databases.Select(static database => ConnectionStringOf(database.Resource))],
+            })
             .ExcludeFromManifest();
         var nodes = Enumerable.Range(0, options.Nodes)
             .Select(number => Configure(addProject($"{name}-{number}"), number, cluster, options)).ToList();
+        if (options.Databases.Count > 0)
+        {
+            foreach (var (number, silo) in nodes.Index())
+            {
+                cluster.Resource.Add(silo, address: null);
+                silo.WithEnvironment(
+                    "CasPaxos__Slot", (number % options.Databases.Count).ToString(CultureInfo.InvariantCulture));
+            }
+        }
+
         if (builder.ExecutionContext.IsRunMode)
         {
             RunLocally(cluster, nodes, options);
         }
-        else
+        else if (options.Databases.Count == 0)
         {
             if (!options.HasPersistentDisks)
             {
@@ -96,13 +113,24 @@ public static class CasPaxosAspireExtensions
         return cluster;
     }
 
+    /// <summary>Aspire's connection strings name no driver. This package does not refer to their classes.</summary>
+    private static ReferenceExpression ConnectionStringOf(IResourceWithConnectionString database) =>
+        database.GetType().Name switch
+        {
+            "MySqlDatabaseResource" => ReferenceExpression.Create($"Invariant=MySql.Data.MySqlConnector;{database}"),
+            "SqlServerDatabaseResource" => ReferenceExpression.Create($"Invariant=Microsoft.Data.SqlClient;{database}"),
+            "MySqlServerResource" or "SqlServerServerResource" => throw new ArgumentException(
+                $"Databases has the server '{database.Name}', but a replica needs a database. Call AddDatabase on it."),
+            _ => ReferenceExpression.Create($"{database}"),
+        };
+
     private static DistributedApplicationException RefusalToPublish(string name) => new(
         $"The CasPaxos cluster '{name}' is not published, because its nodes would lose their data. Aspire gives a " +
         "project no disk that lasts: on Kubernetes, the nodes become Deployments that are replaced together with " +
         "their files, and Azure Container Apps has only network shares. Call AddCasPaxosCluster only if " +
         "builder.ExecutionContext.IsRunMode, and deploy the nodes as a StatefulSet, or keep the replicas in " +
-        "PostgreSQL. If you give each node a persistent local disk yourself, and replace one node at a time, set the " +
-        $"option {nameof(CasPaxosAspireOptions.HasPersistentDisks)}.");
+        "databases, with the option Databases. If you give each node a persistent local disk yourself, and replace " +
+        $"one node at a time, set the option {nameof(CasPaxosAspireOptions.HasPersistentDisks)}.");
 
     /// <remarks>The stores do not depend on the secrets, so each local run may have new ones.</remarks>
     private static ParameterResource AddSecret(IDistributedApplicationBuilder builder, string name) => builder
@@ -116,7 +144,11 @@ public static class CasPaxosAspireExtensions
     {
         // The ports are fixed: the stores record the nodes' addresses, and a silo replaces a killed one at once only
         // if it has the same address.
-        AddPort("node", options.NodePort, variable: null);
+        if (options.Databases.Count == 0)
+        {
+            AddPort("node", options.NodePort, variable: null);
+        }
+
         AddPort("silo", options.SiloPort, "Orleans__Endpoints__SiloPort");
         AddPort("gateway", options.GatewayPort, "Orleans__Endpoints__GatewayPort");
         node.WithHttpEndpoint(name: Http)
@@ -148,16 +180,9 @@ public static class CasPaxosAspireExtensions
         var appHost = cluster.ApplicationBuilder.AppHostDirectory;
         var folder = Path.GetFullPath(
             PathText.Read(options.DataDirectory, appHost) ?? Path.Combine("data", cluster.Resource.Name), appHost);
-        var addresses = new List<Uri>();
-        foreach (var (number, node) in nodes.Index())
+        foreach (var node in nodes)
         {
-            var address = string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{options.NodePort + number}");
-            addresses.Add(new Uri(address));
-            cluster.Resource.Add(node, ReferenceExpression.Create($"{address}"));
-            node.WithEnvironment($"{Section}Node", address)
-                .WithEnvironment($"{Section}DataDirectory", Path.Combine(folder, node.Resource.Name))
-                .WithEnvironment($"{Section}AllowSharedServer", "true")
-                .WithEnvironment($"{Section}AllowAnyFileSystem", "true")
+            node.WithEnvironment($"{Section}AllowSharedServer", "true")
 
                 // A node at a breakpoint is not evicted. With this prefix, the project's own settings come later.
                 .WithEnvironment($"DOTNET_{Section}PauseLimit", "1.00:00:00")
@@ -165,9 +190,32 @@ public static class CasPaxosAspireExtensions
                 .WithEnvironment("DOTNET_ENVIRONMENT", "Development"); // The nodes cannot share a launch profile.
         }
 
-        List<string> stores = [.. nodes.Select(node => Path.Combine(folder, node.Resource.Name, "registers.db"))];
+        var init = options.Databases.Count == 0
+            ? PlaceStores(cluster.Resource, nodes, folder, options.NodePort)
+            : new LocalInit(folder, nodes: [], stores: [])
+            {
+                Databases = new([.. options.Databases.Select(one => one.Resource.Name)], cluster.Resource.Databases),
+            };
         var starting = KnownResourceStates.Starting;
         cluster.WithInitialState(new() { ResourceType = "CasPaxos", State = starting, Properties = [] })
-            .OnInitializeResource(new LocalInit(folder, addresses, stores).BeginAsync);
+            .OnInitializeResource(init.BeginAsync);
+    }
+
+    private static LocalInit PlaceStores(
+        CasPaxosClusterResource cluster, List<IResourceBuilder<ProjectResource>> nodes, string folder, int firstPort)
+    {
+        var addresses = new List<Uri>();
+        foreach (var (number, node) in nodes.Index())
+        {
+            var address = string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{firstPort + number}");
+            addresses.Add(new Uri(address));
+            cluster.Add(node, ReferenceExpression.Create($"{address}"));
+            node.WithEnvironment($"{Section}Node", address)
+                .WithEnvironment($"{Section}DataDirectory", Path.Combine(folder, node.Resource.Name))
+                .WithEnvironment($"{Section}AllowAnyFileSystem", "true");
+        }
+
+        return new LocalInit(
+            folder, addresses, [.. nodes.Select(node => Path.Combine(folder, node.Resource.Name, "registers.db"))]);
     }
 }

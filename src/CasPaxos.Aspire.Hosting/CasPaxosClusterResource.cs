@@ -20,16 +20,44 @@ public sealed class CasPaxosClusterResource : Resource
     /// <summary>The secret of the clients: the parameter <c>NAME-client-secret</c>.</summary>
     public ParameterResource ClientSecret { get; }
 
-    internal void Add(IResourceBuilder<ProjectResource> node, ReferenceExpression address)
+    /// <summary>The connection strings of the replicas; empty if the nodes hold them.</summary>
+    internal IReadOnlyList<ReferenceExpression> Databases { get; init; } = [];
+
+    /// <summary>Adds a silo. It has an address if it holds a replica.</summary>
+    internal void Add(IResourceBuilder<ProjectResource> node, ReferenceExpression? address)
     {
         _nodes.Add(node);
-        _addresses.Add(address);
+        if (address is not null)
+        {
+            _addresses.Add(address);
+        }
+    }
+
+    /// <summary>Adds the settings of a client. Without nodes, it finds the silos in the databases.</summary>
+    internal void DescribeToClient(EnvironmentCallbackContext context)
+    {
+        if (Databases.Count == 0)
+        {
+            Describe(context);
+            return;
+        }
+
+        context.EnvironmentVariables["Orleans__Clustering__ProviderType"] = "CasPaxos";
+        foreach (var (number, database) in Databases.Index())
+        {
+            context.EnvironmentVariables[$"Orleans__Clustering__ConnectionStrings__{number}"] = database;
+        }
+
+        if (context.ExecutionContext.IsRunMode)
+        {
+            context.EnvironmentVariables["Orleans__Clustering__AllowSharedServer"] = "true";
+        }
     }
 
     /// <summary>Adds the settings that silos and clients share.</summary>
     internal void Describe(EnvironmentCallbackContext context)
     {
-        foreach (var (number, address) in _addresses.Index())
+        foreach (var (number, address) in _addresses.Concat(Databases).Index())
         {
             context.EnvironmentVariables[$"CasPaxos__Cluster__Nodes__{number}"] = address;
         }

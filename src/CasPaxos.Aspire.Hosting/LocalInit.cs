@@ -14,7 +14,10 @@ internal sealed partial class LocalInit(string folder, IReadOnlyList<Uri> nodes,
 {
     private const string Marker = "aspire-cluster.txt";
 
-    private string Listed => string.Join(", ", nodes.Select(node => node.OriginalString));
+    /// <summary>The databases that take the place of the nodes; null for none.</summary>
+    public LocalDatabaseInit? Databases { get; init; }
+
+    private string Listed => Databases?.Record ?? string.Join(", ", nodes.Select(node => node.OriginalString));
 
     /// <summary>Returns at once, because the init needs the nodes, which start later.</summary>
     public Task BeginAsync(
@@ -34,14 +37,21 @@ internal sealed partial class LocalInit(string folder, IReadOnlyList<Uri> nodes,
             if (place.Record.Length > 0 && place.Record != Listed)
             {
                 throw new DevelopmentFolderException(
-                    $"{folder} has the nodes {place.Record}, not {Listed}. Set Nodes and NodePort as before. " +
-                    place.HowToBeginAgain);
+                    $"{folder} was made for {place.Record}, not {Listed}. Set Nodes, NodePort and Databases as " +
+                    $"before. {place.HowToBeginAgain}");
             }
 
-            var secret = (await cluster.ClusterSecret.GetValueAsync(stop))!;
-            await place.InitializeOnceAsync(
-                () => DevelopmentInit.RunAsync(nodes, secret, reason => LogWaits(start.Logger, reason), stop), Listed);
-            LogFolder(start.Logger, folder);
+            Action<string> waits = reason => LogWaits(start.Logger, reason);
+            if (Databases is null)
+            {
+                var secret = (await cluster.ClusterSecret.GetValueAsync(stop))!;
+                await place.InitializeOnceAsync(() => DevelopmentInit.RunAsync(nodes, secret, waits, stop), Listed);
+                LogFolder(start.Logger, folder);
+            }
+            else if (!await Databases.RunAsync(place, waits, stop))
+            {
+                LogNotLocal(start.Logger);
+            }
         }
         catch (Exception failure) when (!stop.IsCancellationRequested)
         {
@@ -60,4 +70,9 @@ internal sealed partial class LocalInit(string folder, IReadOnlyList<Uri> nodes,
 
     [LoggerMessage(2743, LogLevel.Error, "This cluster cannot be set up. {Reason}")]
     private static partial void LogFailed(ILogger logger, string reason);
+
+    [LoggerMessage(2745, LogLevel.Information,
+        "The AppHost initialises only databases at a loopback address. If this cluster is new, run 'caspaxos init' " +
+        "once.")]
+    private static partial void LogNotLocal(ILogger logger);
 }

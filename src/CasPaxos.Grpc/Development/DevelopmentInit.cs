@@ -39,14 +39,22 @@ internal static class DevelopmentInit
     /// <param name="secret">The secret of the cluster.</param>
     /// <param name="waits">Gets each new reason to wait.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
-    public static async Task RunAsync(
+    public static Task RunAsync(
         IReadOnlyList<Uri> nodes, string secret, Action<string>? waits, CancellationToken cancellationToken)
     {
         var peers = new PeerOptions { Security = new() { Secrets = () => [secret] }, AllowSharedServer = true };
+        return RunAsync(
+            () => [.. nodes.Select((node, slot) => new GrpcSlotStore(node, slot, peers))], waits, cancellationToken);
+    }
+
+    /// <summary>Waits in the same way for stores of any kind. Each attempt opens them anew.</summary>
+    public static async Task RunAsync(
+        Func<IReadOnlyList<ISlotStore>> open, Action<string>? waits, CancellationToken cancellationToken)
+    {
         string? reported = null;
         while (true)
         {
-            List<GrpcSlotStore> stores = [.. nodes.Select((node, slot) => new GrpcSlotStore(node, slot, peers))];
+            var stores = open();
             try
             {
                 await RunAsync(stores, cancellationToken);

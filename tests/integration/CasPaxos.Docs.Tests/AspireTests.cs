@@ -52,14 +52,7 @@ public sealed class AspireTests : IDisposable
     [Trait("Category", "Slow")]
     public async Task An_AppHost_initialises_three_nodes_once_and_keeps_their_state()
     {
-        foreach (var project in (string[])["Shop", "AppHost"])
-        {
-            await DotnetAsync(
-                "build", Path.Combine(Sample, project), "-c", "Release", "--no-dependencies", "-m:1",
-                "--disable-build-servers", "-p:RunAnalyzers=false", "-p:EnforceCodeStyleInBuild=false");
-        }
-
-        await Precompiler.ApplyAsync(Path.Combine(Sample, "Shop", "bin", "Release", "net10.0"));
+        await BuildAsync();
         var (data, port) = (_scope.PathOf("data"), _scope.NextPorts(10));
         string[] run =
         [
@@ -76,6 +69,38 @@ public sealed class AspireTests : IDisposable
         Array.ForEach(Directory.GetDirectories(data), node => Directory.Delete(node, recursive: true));
         Assert.Contains("cluster: FailedToStart\n", await DotnetAsync(run), StringComparison.Ordinal);
         Assert.Empty(Directory.GetFiles(data, "registers.db", SearchOption.AllDirectories));
+    }
+
+    [SkippableFact]
+    [Trait("Category", "Slow")]
+    public async Task An_AppHost_runs_three_silos_and_a_client_on_databases_and_keeps_their_state()
+    {
+        Skip.If(ReplicaServer.SkipReason is not null, ReplicaServer.SkipReason);
+        await BuildAsync();
+        var servers = await ReplicaServer.StartAllAsync(_scope, ReplicaServer.TwoProducts);
+        var (data, port) = (_scope.PathOf("data"), _scope.NextPorts(10));
+        string[] run =
+        [
+            Path.Combine(Sample, "AppHost", "bin", "Release", "net10.0", "AppHost.dll"),
+            $"--Shop:DataDirectory={data}", $"--Shop:SiloPort={port}", $"--Shop:GatewayPort={port + 3}",
+            .. servers.Select((server, slot) => $"--ConnectionStrings:db{slot}={server.ConnectionString}"),
+        ];
+
+        Assert.Contains("visits: 1\n", await DotnetAsync(run), StringComparison.Ordinal);
+        Assert.Contains("visits: 2\n", await DotnetAsync(run), StringComparison.Ordinal);
+        Assert.Empty(Directory.GetDirectories(data));
+    }
+
+    private async Task BuildAsync()
+    {
+        foreach (var project in (string[])["Shop", "AppHost"])
+        {
+            await DotnetAsync(
+                "build", Path.Combine(Sample, project), "-c", "Release", "--no-dependencies", "-m:1",
+                "--disable-build-servers", "-p:RunAnalyzers=false", "-p:EnforceCodeStyleInBuild=false");
+        }
+
+        await Precompiler.ApplyAsync(Path.Combine(Sample, "Shop", "bin", "Release", "net10.0"));
     }
 
     /// <summary>Returns the variables of the section <c>CasPaxos:Cluster</c>, without this prefix.</summary>

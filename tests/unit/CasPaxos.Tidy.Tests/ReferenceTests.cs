@@ -73,7 +73,8 @@ public sealed class ReferenceTests
             "Microsoft.Orleans.Sdk",
         ],
         ["CasPaxos.Orleans.TestingHost"] = ["CasPaxos.Orleans.Nodes", "Microsoft.Orleans.TestingHost"],
-        ["CasPaxos.Aspire.Hosting"] = ["CasPaxos.Grpc", "Aspire.Hosting", "Nerdbank.MessagePack"],
+        ["CasPaxos.Aspire.Hosting"] =
+            ["CasPaxos.Grpc", "CasPaxos.Orleans.Direct", "Aspire.Hosting", "Nerdbank.MessagePack"],
         ["CasPaxos.Orleans.AdoNet"] = ["CasPaxos.Orleans", "Microsoft.Orleans.Persistence.AdoNet", "Npgsql"],
     };
 

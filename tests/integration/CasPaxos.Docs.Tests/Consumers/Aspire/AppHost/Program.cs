@@ -3,7 +3,14 @@ using Microsoft.Extensions.Configuration;
 // Starts three nodes and a client, adds one visit through the client, prints what it has seen, and stops.
 var builder = DistributedApplication.CreateBuilder(
     new DistributedApplicationOptions { Args = args, DisableDashboard = true });
-var shop = builder.AddCasPaxosCluster<Projects.Shop>("shop", builder.Configuration.GetSection("Shop").Bind);
+var shop = builder.AddCasPaxosCluster<Projects.Shop>("shop", options =>
+{
+    builder.Configuration.GetSection("Shop").Bind(options);
+    foreach (var database in builder.Configuration.GetSection("ConnectionStrings").GetChildren())
+    {
+        options.Databases.Add(builder.AddConnectionString(database.Key));
+    }
+});
 var web = builder.AddProject<Projects.Shop>("web", launchProfileName: null)
     .WithArgs("--client=true").WithHttpEndpoint().WithHttpHealthCheck("/health").WithReference(shop);
 
