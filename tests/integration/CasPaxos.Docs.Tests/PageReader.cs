@@ -31,7 +31,7 @@ internal sealed class PageReader : IAsyncDisposable
     /// <summary>True for a page whose commands need PostgreSQL.</summary>
     public static bool NeedsPostgres(string page) =>
         page is "docs/databases.md" or "docs/moving.md" or "docs/commands.md" or "samples/README.md"
-            or PromotionDrill.Page;
+            or "docs/production.md" or PromotionDrill.Page;
 
     /// <summary>Makes the reader for a page.</summary>
     public static Task<PageReader> OfAsync(string page) => page switch
@@ -126,6 +126,7 @@ internal sealed class PageReader : IAsyncDisposable
                 new Filling("--skip spare", () => "--skip spare,settings"), // The nodes share this machine.
                 new Filling("/backups/", () => $"{shell.Folder}/"),
                 new Filling("~/shop-admin", () => drill.Admin),
+                new Filling(TlsDrill.NewDatabases, () => drill.Databases),
                 new Filling("s3://my-backups/shop", () => drill.Bucket),
                 new Filling("/var/lib/caspaxos", () => drill.DataDirectory),
             ],

@@ -16,6 +16,8 @@ namespace CasPaxos.Docs.Tests;
 [UnsupportedOSPlatform("windows")]
 internal sealed class TlsDrill(PageShell shell) : IDrill
 {
+    public const string NewDatabases = "Host=db0;…|Host=db1;…|Host=db2;…";
+
     private const string Operator = "source ~/shop-admin/operator.env";
     private const string UntilInSync = "until caspaxos status --may-stop; do sleep 2; done";
     private const string Ledger = "grains/shop/ledger/1/book";
@@ -44,6 +46,9 @@ internal sealed class TlsDrill(PageShell shell) : IDrill
     /// <summary>A restore point from before the mistake.</summary>
     public string RestorePoint { get; private set; } = "";
 
+    /// <summary>The connection strings of three empty databases, once a block needs them.</summary>
+    public string Databases { get; private set; } = "";
+
     private string Etc => PathOf("etc");
 
     public async Task PrepareAsync(CommandBlock block)
@@ -55,6 +60,7 @@ internal sealed class TlsDrill(PageShell shell) : IDrill
             ("--at '20m ago'", MakeMistakeAsync),
             ("mv ~/shop-admin/cluster-new", AddSecretAsync),
             ("--at 'yesterday 23:00' --init", DropSecretAndLoseAllAsync),
+            (NewDatabases, StartDatabasesAsync),
             ("operator.env\ncaspaxos status", FillDiskAsync),
             ("caspaxos salvage", LoseMajorityAsync),
             ("restore /backups/salvaged", () => StartEmptyAsync("salvaged")),
@@ -137,6 +143,12 @@ internal sealed class TlsDrill(PageShell shell) : IDrill
         }
 
         await StartEmptyAsync("restored", _smallDisk?.Data);
+    }
+
+    private async Task StartDatabasesAsync()
+    {
+        var servers = await ReplicaServer.StartAllAsync(shell.Scope, Enumerable.Repeat(DatabaseProduct.Postgres, 3));
+        Databases = string.Join('|', servers.Select(server => server.ConnectionString));
     }
 
     private async Task FillDiskAsync()
