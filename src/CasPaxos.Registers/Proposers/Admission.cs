@@ -239,20 +239,8 @@ internal sealed class Admission
     private bool WaitsForLocks() => _members.Slots.Any(static slot => slot?.Disk?.IsLocked == true)
         && HasQuorumOf(static slot => slot.IsWell || slot.Disk?.IsLocked == true);
 
-    private bool NeedsColdSlots()
-    {
-        var (configuration, slots) = _members;
-        var (warm, isAnyCold) = (default(SlotSet), false);
-        foreach (var i in configuration.All)
-        {
-            if (slots[i] is { IsWell: true } slot)
-            {
-                (warm, isAnyCold) = slot.Disk?.IsCold == true ? (warm, true) : (warm.With(i), isAnyCold);
-            }
-        }
-
-        return isAnyCold && !configuration.IsReadQuorum(warm);
-    }
+    private bool NeedsColdSlots() => _members.Slots.Any(static slot => slot is { IsWell: true, Disk.IsCold: true })
+        && !HasQuorumOf(static slot => slot is { IsWell: true, Disk: null or { IsCold: false } });
 
     private bool LetsIn()
     {
@@ -370,9 +358,6 @@ internal sealed class Admission
 
         /// <summary>When it has first asked to write since then; null if not yet.</summary>
         public long? FirstWriteAt { get; set; }
-
-        /// <summary>How many activations the backlog had served when it began to wait.</summary>
-        public long ServedBefore { get; set; }
 
         public bool IsUnknown { get; set; }
 

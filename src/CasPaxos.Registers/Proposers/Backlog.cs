@@ -31,8 +31,8 @@ internal readonly record struct Demand(Work Work, TimeSpan? Timeout)
 
 /// <summary>
 /// The attempts that wait for an <see cref="Admission"/>, and their order (rule 24). A few have priority, and the rest
-/// are served in the order of arrival. Only if activations keep coming while the oldest one is late do the newest go
-/// first (adaptive LIFO), so that the replicas work for callers who still wait.
+/// are served in the order of arrival. Only in an overload do the newest activations go first (adaptive LIFO), so that
+/// the replicas work for callers who still wait.
 /// </summary>
 /// <remarks>
 /// It refuses nothing, because a slow spell looks like an overload until it ends. What gets no turn is shed by its
@@ -41,17 +41,16 @@ internal readonly record struct Demand(Work Work, TimeSpan? Timeout)
 internal sealed class Backlog(TimeProvider time)
 {
     /// <summary>
-    /// An activation is late once another one comes so much later. A shorter time would fail calls that the order of
-    /// arrival answers within 15 s, and a longer one wastes more work on calls that activate several grains. A short
-    /// timeout shortens this and the times of the forecast in proportion.
+    /// A longer backlog of activations is an overload. A shorter limit would fail calls that the order of arrival
+    /// answers within 15 s. A short timeout shortens this and the next two times in proportion.
     /// </summary>
-    public static readonly TimeSpan LateAfter = TimeSpan.FromSeconds(17);
+    public static readonly TimeSpan BacklogMax = TimeSpan.FromSeconds(18);
 
-    /// <summary>A shorter wait says too little about the rate at which the backlog is served.</summary>
-    private static readonly TimeSpan ForecastAfter = TimeSpan.FromSeconds(8);
+    /// <summary>The rate of service is an average over about this time. A shorter wait says too little.</summary>
+    private static readonly TimeSpan Window = TimeSpan.FromSeconds(6);
 
-    /// <summary>If a new activation would wait so long, the oldest one is late already.</summary>
-    private static readonly TimeSpan ForecastMax = TimeSpan.FromSeconds(24);
+    /// <summary>Then the oldest activations are about to be shed, even if the backlog has become short.</summary>
+    private static readonly TimeSpan SheddingAfter = TimeSpan.FromSeconds(24);
 
     /// <summary>
     /// For so long after the first one, a new grain's writes probably belong to the call that woke it. The time does
@@ -71,7 +70,7 @@ internal sealed class Backlog(TimeProvider time)
     /// <summary>The first of the activations that have come since one of the newest was served.</summary>
     private LinkedListNode<Place>? _newest;
     private bool _hasServedNewest;
-    private long _servedActivations;
+    private (double Count, long At) _served; // Activations, each counted less the longer ago it was served.
     private int _turn;
 
     private enum Priority
@@ -105,7 +104,6 @@ internal sealed class Backlog(TimeProvider time)
     {
         var priority = PriorityOf(place, again);
         (place.Since, place.Node) = (time.GetTimestamp(), this[priority].AddLast(place));
-        place.ServedBefore = _servedActivations;
         Count++;
         if (priority == Priority.Activation && _hasServedNewest)
         {
@@ -116,11 +114,8 @@ internal sealed class Backlog(TimeProvider time)
     /// <summary>Removes the attempt whose turn it is. One must be waiting.</summary>
     public Place TakeNext()
     {
-        var queue = this[TakeTurn()];
-        var isActivation = queue == this[Priority.Activation];
-        var isNewestFirst = isActivation && IsOldestLate(queue);
-        var place = (isNewestFirst ? NextOfNewest() : queue.First!).Value;
-        _servedActivations += isActivation ? 1 : 0;
+        var priority = TakeTurn();
+        var place = (priority == Priority.Activation ? NextActivation() : this[priority].First!).Value;
         Remove(place);
         return place;
     }
@@ -162,10 +157,10 @@ internal sealed class Backlog(TimeProvider time)
 
     /// <summary>
     /// True for a grain that would pass the same activation again. Quick answers make it write more, which can turn a
-    /// backlog into an overload. Once there is one, its writes go before the activations that are shed anyway.
+    /// backlog into an overload. So it does that only when activations are shed anyway.
     /// </summary>
     private bool IsBusyWriter(Place place) => place.Work == Work.Write
-        && place.AdmittedAt >= this[Priority.Activation].First?.Value.Since && !IsOldestLate(this[Priority.Activation]);
+        && place.AdmittedAt >= this[Priority.Activation].First?.Value.Since && !Spans(SheddingAfter);
 
     /// <summary>
     /// With a short timeout, a write in line with the activations would be shed with them. It may need half of its time
@@ -173,27 +168,23 @@ internal sealed class Backlog(TimeProvider time)
     /// </summary>
     private bool IsDue(Place write) => time.GetElapsedTime(write.Since) >= write.Timeout / 3;
 
-    /// <summary>The forecast is the time for all activations, at their rate since the oldest one came.</summary>
-    private bool IsOldestLate(LinkedList<Place> activations)
-    {
-        var oldest = activations.First!.Value;
-        var span = time.GetElapsedTime(oldest.Since, activations.Last!.Value.Since);
-        var share = Math.Min(1, oldest.Timeout / Deadline.BusyMax ?? 1);
-        var served = _servedActivations - oldest.ServedBefore;
-        return span >= share * LateAfter
-            || (span >= share * ForecastAfter && span * activations.Count >= share * ForecastMax * served);
-    }
+    /// <summary>True if activations keep coming: the newest one came so long after the oldest.</summary>
+    private bool Spans(TimeSpan span) => this[Priority.Activation] is { First.Value: var first, Last.Value: var last }
+        && time.GetElapsedTime(first.Since, last.Since) >= Scale(span, first);
 
-    /// <summary>Late activations grow no older here. Otherwise other work would wait until it is shed too.</summary>
+    private static TimeSpan Scale(TimeSpan span, Place place) =>
+        span * Math.Min(1, place.Timeout / Deadline.BusyMax ?? 1);
+
+    /// <summary>In an overload, activations grow no older here, or other work would be shed with them.</summary>
     private Priority FindOldest()
     {
         var (oldest, longest, now) = (Priority.Other, TimeSpan.MinValue, time.GetTimestamp());
         for (var priority = Priority.Activation; priority <= Priority.Other; priority++)
         {
-            if (this[priority].First is { } first)
+            if (this[priority].First?.Value is { } first)
             {
-                var waited = time.GetElapsedTime(first.Value.Since, now);
-                waited = priority == Priority.Activation ? TimeSpans.Min(waited, LateAfter) : waited;
+                var waited = time.GetElapsedTime(first.Since, now);
+                waited = priority == Priority.Activation ? TimeSpans.Min(waited, Scale(BacklogMax, first)) : waited;
                 (oldest, longest) = waited > longest ? (priority, waited) : (oldest, longest);
             }
         }
@@ -201,13 +192,19 @@ internal sealed class Backlog(TimeProvider time)
         return oldest;
     }
 
-    /// <summary>
-    /// Those that have come since the last turns are served in their order. Turns come in batches, and a call that was
-    /// in one asks for its next grain right after it. So the very newest would always be the first step of a call.
-    /// </summary>
-    private LinkedListNode<Place> NextOfNewest()
+    /// <summary>Only the recent rate counts, so that the oldest go first again as soon as a slow spell ends.</summary>
+    private LinkedListNode<Place> NextActivation()
     {
-        var activations = this[Priority.Activation];
+        var (activations, now) = (this[Priority.Activation], time.GetTimestamp());
+        _served = (1 + (_served.Count * Math.Exp(-(time.GetElapsedTime(_served.At, now) / Window))), now);
+        var backlog = Window * activations.Count / _served.Count;
+        if (!Spans(SheddingAfter) && !(Spans(Window) && backlog >= Scale(BacklogMax, activations.First!.Value)))
+        {
+            return activations.First!;
+        }
+
+        // Those that have come since the last turns are served in their order. Turns come in batches, and a call that
+        // was in one asks for its next grain right after it. So the very newest would always be a call's first step.
         var node = _newest?.List == activations ? _newest : activations.Last!;
         (_newest, _hasServedNewest) = (node.Next, true);
         return node;

@@ -14,7 +14,7 @@ internal sealed class CallMemory(RegisterClient client)
 
     // No flood may keep a heartbeat waiting, and no flood of activations the calls of active grains.
     private readonly ByteLine _sessions = new(client.Options.Memory.OperationBytes / 4);
-    private readonly ByteLine _activations = new(client.Options.Memory.OperationBytes / 2, Backlog.LateAfter);
+    private readonly ByteLine _activations = new(client.Options.Memory.OperationBytes / 2, Backlog.BacklogMax);
 
     /// <summary>For the states that grain storages have serialized, whether they wait or are in flight.</summary>
     public ByteLine States { get; } = new(client.Options.Memory.StateBytes);

@@ -50,9 +50,19 @@ public sealed class ClientTests
         Assert.Null(ClientRun.Run(seed).Violation);
 
     [Theory]
+    [InlineData(404_706)] // The writes of active grains take half of the capacity.
+    [InlineData(415_346)] // The heap is small.
+    public void An_overload_with_two_grains_in_a_call_keeps_its_goodput_and_ends_in_time(long seed) =>
+        Assert.Null(ClientRun.Run(seed).Violation);
+
+    [Theory]
     [InlineData(120_349)] // Four busy writers.
     [InlineData(121_790)] // Eighty of them.
     [InlineData(158_367)] // A burst during a slow spell.
+    [InlineData(103_209)] // The next four have busy writers and a slow spell.
+    [InlineData(136_669)]
+    [InlineData(413_710)]
+    [InlineData(415_530)]
     public void A_backlog_that_the_order_of_arrival_answers_in_time_fails_no_call(long seed) =>
         Assert.Null(ClientRun.Run(seed).Violation);
 

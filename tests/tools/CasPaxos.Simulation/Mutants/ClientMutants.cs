@@ -53,16 +53,23 @@ internal static class ClientMutants
         new(
             "oldest-first-in-overload",
             "In an overload, the turns go to activations whose callers are about to leave.",
-            new Patch(Backlog, "isNewestFirst ? NextOfNewest()", "false ? NextOfNewest()"))
+            new Patch(Backlog, "priority == Priority.Activation ? NextActivation()", "false ? NextActivation()"))
         {
             From = 6,
         },
         new(
             "short-timeout-keeps-order",
             "With a short timeout, the turns go to activations whose calls can no longer end in time.",
-            new Patch(Backlog, "Math.Min(1, oldest.Timeout / Deadline.BusyMax ?? 1)", "1.0"))
+            new Patch(Backlog, "Math.Min(1, place.Timeout / Deadline.BusyMax ?? 1)", "1.0"))
         {
             From = 153_286,
+        },
+        new(
+            "slow-spell-is-remembered",
+            "After a slow spell, the newest activations still go first, and the oldest are shed.",
+            new Patch(Backlog, "SheddingAfter = TimeSpan.FromSeconds(24)", "SheddingAfter = TimeSpan.FromSeconds(15)"))
+        {
+            From = 415_530,
         },
         new(
             "busy-writer-keeps-its-turn",
