@@ -47,7 +47,7 @@ internal sealed class Admission
         _backlog = new Backlog(time);
         _unknownBytes = 4 * options.Memory.UnknownRecordBytes;
         _timer = time.CreateDetachedTimer(
-            static admission => ((Admission)admission!).Tick(),
+            static admission => ((Admission)admission!).Reconsider(),
             this,
             Timeout.InfiniteTimeSpan,
             Timeout.InfiniteTimeSpan);
@@ -151,6 +151,7 @@ internal sealed class Admission
                         Math.Max(found, _options.Memory.UnknownRecordBytes), _unknownBytes - (_unknownBytes / 8));
                 }
 
+                _backlog.Ended(place);
                 _limit.Ended(place.AdmittedAt!.Value, _inside--);
                 Invariant.Holds(_inside >= 0 && _insideBytes >= 0, "an attempt gives back only what it has got");
                 LetInWaiting();
@@ -291,14 +292,6 @@ internal sealed class Admission
         }
     }
 
-    private void Reconsider()
-    {
-        lock (_gate)
-        {
-            LetInWaiting();
-        }
-    }
-
     /// <summary>
     /// While no quorum can be reached, no attempt ends and admits the next one. A timer does it instead.
     /// </summary>
@@ -311,7 +304,7 @@ internal sealed class Admission
         }
     }
 
-    private void Tick()
+    private void Reconsider()
     {
         lock (_gate)
         {

@@ -67,9 +67,13 @@ internal sealed class Backlog(TimeProvider time)
     private readonly LinkedList<Place>[] _queues = Array.ConvertAll(
         Enum.GetValues<Priority>(), static _ => new LinkedList<Place>());
 
-    /// <summary>The first of the activations that have come since one of the newest was served.</summary>
-    private LinkedListNode<Place>? _newest;
-    private bool _hasServedNewest;
+    /// <summary>
+    /// In an overload, each activation that ends lets the next one to come go first. That is often the next grain of
+    /// the same call, whose first step would be wasted if newer calls passed it.
+    /// </summary>
+    private readonly Queue<LinkedListNode<Place>> _successors = new();
+    private int _successorsDue;
+    private bool _isOverloaded;
     private (double Count, long At) _served; // Activations, each counted less the longer ago it was served.
     private int _turn;
 
@@ -105,11 +109,16 @@ internal sealed class Backlog(TimeProvider time)
         var priority = PriorityOf(place, again);
         (place.Since, place.Node) = (time.GetTimestamp(), this[priority].AddLast(place));
         Count++;
-        if (priority == Priority.Activation && _hasServedNewest)
+        if (priority == Priority.Activation && _successorsDue > 0)
         {
-            (_newest, _hasServedNewest) = (place.Node, false);
+            _successorsDue--;
+            _successors.Enqueue(place.Node);
         }
     }
+
+    /// <summary>Records the end of an admitted attempt.</summary>
+    public void Ended(Place place) =>
+        _successorsDue = _isOverloaded && Count > 0 ? _successorsDue + (place.Work == Work.Activation ? 1 : 0) : 0;
 
     /// <summary>Removes the attempt whose turn it is. One must be waiting.</summary>
     public Place TakeNext()
@@ -198,15 +207,16 @@ internal sealed class Backlog(TimeProvider time)
         var (activations, now) = (this[Priority.Activation], time.GetTimestamp());
         _served = (1 + (_served.Count * Math.Exp(-(time.GetElapsedTime(_served.At, now) / Window))), now);
         var backlog = Window * activations.Count / _served.Count;
-        if (!Spans(SheddingAfter) && !(Spans(Window) && backlog >= Scale(BacklogMax, activations.First!.Value)))
+        var oldest = activations.First!;
+        _isOverloaded = Spans(SheddingAfter) || (Spans(Window) && backlog >= Scale(BacklogMax, oldest.Value));
+        while (_successors.TryDequeue(out var successor))
         {
-            return activations.First!;
+            if (_isOverloaded && successor.List is not null)
+            {
+                return successor;
+            }
         }
 
-        // Those that have come since the last turns are served in their order. Turns come in batches, and a call that
-        // was in one asks for its next grain right after it. So the very newest would always be a call's first step.
-        var node = _newest?.List == activations ? _newest : activations.Last!;
-        (_newest, _hasServedNewest) = (node.Next, true);
-        return node;
+        return _isOverloaded ? activations.Last! : oldest;
     }
 }

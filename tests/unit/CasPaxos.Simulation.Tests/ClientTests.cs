@@ -52,6 +52,7 @@ public sealed class ClientTests
     [Theory]
     [InlineData(404_706)] // The writes of active grains take half of the capacity.
     [InlineData(415_346)] // The heap is small.
+    [InlineData(700_186)] // Writes take the turns between the two activations of a call.
     public void An_overload_with_two_grains_in_a_call_keeps_its_goodput_and_ends_in_time(long seed) =>
         Assert.Null(ClientRun.Run(seed).Violation);
 

@@ -72,6 +72,13 @@ internal static class ClientMutants
             From = 415_530,
         },
         new(
+            "second-grain-is-passed",
+            "In an overload, newer calls pass the second grain of a call, whose first step was then in vain.",
+            new Patch(Backlog, "_isOverloaded && successor.List is not null", "false"))
+        {
+            From = 153_286,
+        },
+        new(
             "busy-writer-keeps-its-turn",
             "A few busy writers pass a backlog again and again, and so make an overload of it.",
             new Patch(Backlog, "!IsBusyWriter(first.Value)", "first is not null"))
