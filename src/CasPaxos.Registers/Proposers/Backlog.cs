@@ -205,9 +205,10 @@ internal sealed class Backlog(TimeProvider time)
     private LinkedListNode<Place> NextActivation()
     {
         var (activations, now) = (this[Priority.Activation], time.GetTimestamp());
-        _served = (1 + (_served.Count * Math.Exp(-(time.GetElapsedTime(_served.At, now) / Window))), now);
-        var backlog = Window * activations.Count / _served.Count;
         var oldest = activations.First!;
+        var window = Scale(Window, oldest.Value) + TimeSpan.FromTicks(1); // A timeout may be zero.
+        _served = (1 + (_served.Count * Math.Exp(-(time.GetElapsedTime(_served.At, now) / window))), now);
+        var backlog = window * activations.Count / _served.Count;
         _isOverloaded = Spans(SheddingAfter) || (Spans(Window) && backlog >= Scale(BacklogMax, oldest.Value));
         while (_successors.TryDequeue(out var successor))
         {
