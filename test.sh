@@ -122,16 +122,14 @@ declare -A commands=(
     [evictions]="$simulator --evictions --seeds $((SEEDS / 5 + 1))"
     [backups]="$simulator --backups --seeds $((SEEDS / 5 + 1))"
     [damage]="$simulator --damage --seeds $SEEDS"
-    [teams]="$simulator --teams --seeds $((SEEDS / 20 + 1))"
+    [teams]="$simulator --client --first 2800000000 --seeds $((SEEDS / 50 + 1))"
     [growth]="$simulator --growth --seeds $((SEEDS / 500 + 1))"
     [weights]="$simulator --first 500000000 --seeds $((SEEDS / 5 + 1))"
-    [weighted-cuts]="$simulator --first 2500000000 --seeds $((SEEDS / 20 + 1))"
-    [weighted-teams]="$simulator --first 4500000000 --seeds $((SEEDS / 200 + 1))"
     [mutants]="$simulator --mutants"
     [model]="$simulator --model"
 )
 every_simulation=(mutants seeds model coordination logs parts streams healing backups teams growth)
-every_simulation+=(client damage evictions weights weighted-cuts weighted-teams)
+every_simulation+=(client damage evictions weights)
 for name in "${every_simulation[@]}"; do
     folders[$name]=tests/tools/CasPaxos.Simulation
 done

@@ -29,13 +29,7 @@ public sealed class CampaignTests
     [Fact]
     public void Every_fault_every_outcome_and_every_rare_path_occurs()
     {
-        // Only the seeds of these ranges have nodes that catch up, teams, and loads.
-        var ofNodes = Campaign.Run(CatchUpPass.FirstSeed, 100, violated: _ => { });
-        ofNodes.Add(Campaign.Run(TeamJudge.FirstSeed, 20, violated: _ => { }));
-        ofNodes.Add(Campaign.Run(Seeder.FirstSeed, 40, violated: _ => { }));
-        ofNodes.Add(Campaign.Run(Loader.FirstSeed, 20, violated: _ => { }));
-
-        var missing = Enum.GetValues<Count>().Where(count => Shared.Value.Statistics[count] + ofNodes[count] == 0);
+        var missing = Enum.GetValues<Count>().Where(count => Shared.Value.Statistics[count] == 0);
 
         Assert.Empty(missing);
     }

@@ -22,7 +22,6 @@ public sealed class MutantTests
     [Theory]
     [Trait("Category", "Slow")]
     [InlineData("roots/")]
-    [InlineData("slots/")]
     [InlineData("streams/")]
     public void The_first_mutant_of_a_folder_compiles(string folder)
     {

@@ -4,7 +4,6 @@ using System.Runtime.CompilerServices;
 using CasPaxos.Simulation.Backups;
 using CasPaxos.Simulation.Clients;
 using CasPaxos.Simulation.Coordinating;
-using CasPaxos.Simulation.Copies;
 using CasPaxos.Simulation.Damage;
 using CasPaxos.Simulation.Evictions;
 using CasPaxos.Simulation.Growing;
@@ -29,8 +28,6 @@ internal sealed class SeedReport(Type simulation, string option, params string[]
     public static readonly SeedReport Parts = new(typeof(PartRun), "--parts", "values in parts", "parts deleted");
 
     public static readonly SeedReport Streams = new(typeof(QueueRun), "--streams", "events", "deliveries");
-
-    public static readonly SeedReport Copies = new(typeof(TeamCopyRun), "--copies", "stores served", "starts refused");
 
     public static readonly SeedReport Healing =
         new(typeof(HealingRun), "--healing", "members replaced", "stores set aside");

@@ -82,11 +82,6 @@ internal static class SimulationCommand
         Description = "Simulate streams, with outages, imports and broken consumers. Also with --seed and --mutants.",
     };
 
-    private static readonly Option<bool> Copies = new("--copies")
-    {
-        Description = "Simulate a team that starts from snapshots of its machines. Also with --seed and --mutants.",
-    };
-
     private static readonly Option<bool> Healing = new("--healing")
     {
         Description = "Simulate a cluster that replaces lost nodes by itself. Also with --seed and --mutants.",
@@ -105,12 +100,6 @@ internal static class SimulationCommand
     private static readonly Option<bool> Backups = new("--backups")
     {
         Description = "Simulate two writers of a continuous backup. Also with --seed and --mutants.",
-    };
-
-    private static readonly Option<bool> Teams = new("--teams")
-    {
-        Description = $"Simulate teams that hand partitions over. These are the seeds from {TeamJudge.FirstSeed} on. " +
-            "Also with --seed and --mutants.",
     };
 
     private static readonly Option<bool> Growth = new("--growth")
@@ -141,7 +130,7 @@ internal static class SimulationCommand
             + "the seed.")
         {
             Seeds, First, Seed, Trace, Html, Mutants, Rare, Sample, Mutant, Model, Deep, Export, Coordination, Logs,
-            Parts, Streams, Copies, Healing, Evictions, Damage, Backups, Teams, Growth, Client, Minutes, Compare,
+            Parts, Streams, Healing, Evictions, Damage, Backups, Growth, Client, Minutes, Compare,
         };
         command.Validators.Add(static result =>
         {
@@ -152,13 +141,13 @@ internal static class SimulationCommand
 
             if (result.GetResult(Html) is not null
                 && (result.GetResult(Seed) is null || result.GetValue(Coordination) || result.GetValue(Logs)
-                    || result.GetValue(Streams) || result.GetValue(Copies) || result.GetValue(Healing)
+                    || result.GetValue(Streams) || result.GetValue(Healing)
                     || result.GetValue(Evictions) || result.GetValue(Backups) || result.GetValue(Growth)
                     || result.GetValue(Damage)))
             {
                 result.AddError(
                     "--html draws one seed of the protocol. Use it with --seed, without --coordination, --logs, " +
-                    "--streams, --copies, --healing, --evictions, --damage, --backups and --growth.");
+                    "--streams, --healing, --evictions, --damage, --backups and --growth.");
             }
 
             if (result.GetValue(Sample) && (!result.GetValue(Mutants) || result.GetValue(Rare)
@@ -214,14 +203,11 @@ internal static class SimulationCommand
             : ClientReport.Run(first, count, TimeSpan.MaxValue, output);
     }
 
-    private static long SeedOf(ParseResult result, long number) =>
-        result.GetValue(Teams) && number < TeamJudge.FirstSeed ? TeamJudge.FirstSeed + number : number;
-
     private static int Run(ParseResult result, TextWriter output)
     {
-        var first = SeedOf(result, result.GetValue(First));
+        var first = result.GetValue(First);
         var mutant = result.GetValue(Mutant) is { } name ? MutantCatalog.Find(name) : null;
-        if (mutant is null ? result.GetValue(Client) : ClientMutants.All.Contains(mutant))
+        if (mutant is null ? result.GetValue(Client) : ClientMutants.All.Contains(mutant) && !result.GetValue(Model))
         {
             return RunClient(result, mutant, output);
         }
@@ -232,7 +218,6 @@ internal static class SimulationCommand
             (Logs, LogMutants.All, SeedReport.Logs.Run),
             (Parts, PartMutants.All, SeedReport.Parts.Run),
             (Streams, QueueMutants.All, SeedReport.Streams.Run),
-            (Copies, CopyMutants.All, SeedReport.Copies.Run),
             (Healing, HealingMutants.All, SeedReport.Healing.Run),
             (Evictions, EvictionMutants.All, SeedReport.Evictions.Run),
             (Damage, DamageMutants.All, SeedReport.Damage.Run),
@@ -263,13 +248,11 @@ internal static class SimulationCommand
         if (result.GetValue(Mutants))
         {
             var isRare = result.GetValue(Rare);
-            var all = result.GetValue(Teams) ? TeamMutants.All : MutantCatalog.All;
-            return MutantReport.Run([.. all.Where(one => one.IsRare == isRare)], first, output);
+            return MutantReport.Run([.. MutantCatalog.All.Where(one => one.IsRare == isRare)], first, output);
         }
 
         if (result.GetValue(Seed) is { } seed)
         {
-            seed = SeedOf(result, seed);
             return result.GetValue(Html) is { } file
                 ? HtmlReport.Write(seed, mutant, file, output)
                 : Replay.Run(seed, mutant, result.GetValue(Trace), output);

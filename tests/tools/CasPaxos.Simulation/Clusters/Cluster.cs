@@ -16,15 +16,18 @@ internal sealed class Cluster
 
     private readonly List<(ClusterProcess Process, Action Killed)> _processes = [];
     private readonly List<ModelServer> _first;
+    private readonly bool _isNear;
     private Configuration? _newest;
+    private Configuration? _adopted;
     private double _calmFrom = double.MaxValue;
 
     /// <param name="world">The time and the random numbers.</param>
     /// <param name="members">How many servers the init gets.</param>
     /// <param name="hasNodes">False for databases.</param>
-    public Cluster(ClientWorld world, int members, bool hasNodes)
+    /// <param name="isNear">True if no server is far away, so that more steps fit into the time of the faults.</param>
+    public Cluster(ClientWorld world, int members, bool hasNodes, bool isNear = false)
     {
-        (World, HasNodes) = (world, hasNodes);
+        (World, HasNodes, _isNear) = (world, hasNodes, isNear);
         _first = [.. Enumerable.Range(0, members).Select(_ => AddServer())];
         Options = JudgedClient.OptionsFor(8L << 30, hasGrains: false) with
         {
@@ -35,6 +38,9 @@ internal sealed class Cluster
     }
 
     public event Action<ModelServer>? ServerAdded;
+
+    /// <summary>Raised when the first store adopts a new configuration, with the newest one before it.</summary>
+    public event Action<Configuration, Configuration>? Advanced;
 
     public ClientWorld World { get; }
 
@@ -55,6 +61,9 @@ internal sealed class Cluster
 
     /// <summary>Initialises the stores; null for a plain init without faults.</summary>
     public Func<Task>? InitializeAsync { get; set; }
+
+    /// <summary>True once a row was damaged.</summary>
+    public bool HasDamage { get; set; }
 
     /// <summary>The processes that are alive.</summary>
     public List<ClusterProcess> Processes =>
@@ -77,11 +86,10 @@ internal sealed class Cluster
 
     public ModelServer AddServer()
     {
-        var costs = new StoreCosts(Random.Pick(0.001, 0.001, 0.02, 0.06), Random.Pick(0.001, 0.005), Write: 0)
-        {
-            Jitter = 0.5,
-        };
+        var trip = Random.Pick(0.001, 0.001, 0.02, 0.06) / (_isNear ? 10 : 1);
+        var costs = new StoreCosts(trip, Random.Pick(0.001, 0.005) / (_isNear ? 5 : 1), Write: 0) { Jitter = 0.5 };
         Servers.Add(new(World, $"{(HasNodes ? "node" : "db")}{Servers.Count}", HasNodes, costs));
+        Servers[^1].Adopted += OnAdopted;
         ServerAdded?.Invoke(Servers[^1]);
         return Servers[^1];
     }
@@ -139,7 +147,7 @@ internal sealed class Cluster
         var init = new ClusterProcess(this, "init");
         await (InitializeAsync?.Invoke() ?? ClusterSlots.InitializeAsync(
             [.. _first.Select(init.StoreOf)], new(null, null, Resume: false, AllowSharedServer: false), default));
-        _calmFrom = World.Now + FaultSeconds;
+        (_calmFrom, _adopted) = (World.Now + FaultSeconds, Newest);
         await Task.WhenAll(actors.Select(static actor => actor.RunAsync()));
         foreach (var actor in actors)
         {
@@ -147,5 +155,14 @@ internal sealed class Cluster
         }
 
         await Task.WhenAll(from one in Processes where one.IsOpen select one.Process.RunAsync(one.CloseAsync));
+    }
+
+    private void OnAdopted()
+    {
+        if (_adopted is { } before && Newest.Epoch > before.Epoch)
+        {
+            _adopted = Newest;
+            Advanced?.Invoke(before, _adopted);
+        }
     }
 }

@@ -1,3 +1,5 @@
+using CasPaxos.Partitions;
+
 namespace CasPaxos.Simulation.Clusters;
 
 /// <summary>Disturbs the network, the servers and the processes. Only a minority of the stores loses data.</summary>
@@ -16,6 +18,9 @@ internal sealed class ClusterFaults(Cluster cluster) : IClusterActor
     /// <summary>True if servers become unfit, and their answers about marks unreadable.</summary>
     public bool TroublesWitnesses { get; init; }
 
+    /// <summary>True if the network is partitioned too, and new servers may refuse all writes.</summary>
+    public bool IsHarsh { get; init; }
+
     /// <inheritdoc cref="ModelServer.RefusalRate"/>
     public double RefusalRate { get; init; }
 
@@ -26,6 +31,15 @@ internal sealed class ClusterFaults(Cluster cluster) : IClusterActor
         for (var faults = _count; faults > 0; faults--)
         {
             cluster.World.After(Cluster.FaultSeconds * _random.NextDouble(), InjectFault);
+        }
+
+        if (IsHarsh)
+        {
+            cluster.ServerAdded += TroubleNewServer;
+            for (var partitions = _random.Between(0, 3); partitions > 0; partitions--)
+            {
+                cluster.World.After(Cluster.FaultSeconds * _random.NextDouble(), Partition);
+            }
         }
 
         while (!cluster.IsCalm)
@@ -62,6 +76,24 @@ internal sealed class ClusterFaults(Cluster cluster) : IClusterActor
         }
     }
 
+    /// <summary>Cuts some links between processes and servers, in one direction or both.</summary>
+    private void Partition()
+    {
+        var seconds = Cluster.FaultMax * _random.NextDouble() / 2;
+        foreach (var process in cluster.Processes)
+        {
+            foreach (var server in cluster.Servers.Where(_ => _random.Chance(0.2)))
+            {
+                cluster.World.Note("fault", $"{process.Name} is cut off from {server.Name} for {seconds:0.##} s.");
+                server.Cuts[process.Name] = (cluster.World.Now + seconds, LosesRequests: _random.Chance(0.6));
+            }
+        }
+    }
+
+    /// <summary>It may miss all writes of the change that adds it.</summary>
+    private void TroubleNewServer(ModelServer added) =>
+        added.Refusing.For(!cluster.IsCalm && _random.Chance(0.5) ? 3 * _random.NextDouble() : 0);
+
     /// <summary>A start is the moment at which the witnesses matter.</summary>
     private void TroubleWitness(ModelServer witness)
     {
@@ -78,7 +110,7 @@ internal sealed class ClusterFaults(Cluster cluster) : IClusterActor
     }
 
     private bool MayLose(int slot) => LosesData && !cluster.Lost.Contains(slot) && cluster.Lost.Count < LostMax
-        && cluster.Newest.IsReadQuorum(cluster.Newest.All.Except(cluster.Lost.With(slot)));
+        && cluster.Newest.TeamOf(slot).IsReadQuorum(cluster.Newest.All.Except(cluster.Lost.With(slot)));
 
     /// <summary>The server starts from a snapshot of its machine, from copied files, or as a standby.</summary>
     private (string Text, Action Cause) DrawReturn(ModelServer server, double seconds)

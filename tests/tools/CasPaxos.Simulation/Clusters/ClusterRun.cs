@@ -15,6 +15,8 @@ internal static class ClusterRun
         ("Stores", DrawStores), ("Members", DrawMembers), ("Marks", DrawMarks), ("Storage", DrawStorage),
         ("Backups", JobWorkloads.DrawBackups), ("CatchUp", JobWorkloads.DrawCatchUp),
         ("Erasure", JobWorkloads.DrawErasure), ("Jobs", JobWorkloads.DrawJobs), ("Shards", JobWorkloads.DrawShards),
+        ("Races", JobWorkloads.DrawRaces), ("Changes", JobWorkloads.DrawChanges), ("Loads", JobWorkloads.DrawLoads),
+        ("Rollback", DrawRollback),
     ];
 
     public static string WorkloadOf(long seed) => Workloads[NumberOf(seed)].Name;
@@ -47,11 +49,12 @@ internal static class ClusterRun
     private static (Cluster, IClusterActor[]) DrawMembers(ClientWorld world)
     {
         var cluster = new Cluster(world, world.Random.Pick(3, 3, 4, 5), hasNodes: world.Random.Chance(0.6));
-        new StoreEngines(cluster).Added += static engine => engine.Server.HasCeiling = engine.Server.IsNode;
+        var engines = new StoreEngines(cluster) { PromisesInMemory = true };
+        var judge = new ChangeJudge(cluster, engines, new(world, engines));
         var operators = new Operators(cluster, count: world.Random.Between(1, 2));
         var faults = new ClusterFaults(cluster) { LostMax = 1, RefusalRate = world.Random.Pick(0, 0.1, 0.3) };
         var rollCalls = new RollCalls(cluster, operators);
-        return (cluster, [faults, operators, rollCalls, new Callers(cluster), new ChosenJudge(cluster)]);
+        return (cluster, [faults, operators, rollCalls, new Callers(cluster), judge]);
     }
 
     private static (Cluster, IClusterActor[]) DrawMarks(ClientWorld world)
@@ -62,6 +65,13 @@ internal static class ClusterRun
         var operators = new Operators(cluster, count: world.Random.Between(0, 1)) { OnlyRepair = true };
         var faults = new ClusterFaults(cluster) { TroublesWitnesses = true };
         return (cluster, [faults, new Callers(cluster), operators, new MarkDrills(cluster)]);
+    }
+
+    private static (Cluster, IClusterActor[]) DrawRollback(ClientWorld world)
+    {
+        var cluster = new Cluster(world, members: 3, hasNodes: true);
+        _ = new StoreEngines(cluster);
+        return (cluster, [new Rollback(cluster)]);
     }
 
     private static (Cluster, IClusterActor[]) DrawStorage(ClientWorld world)

@@ -12,6 +12,9 @@ internal sealed record SlotSeat(
 
     public Guid Incarnation => Configuration.Incarnations[Slot];
 
+    /// <summary>True for a node's own store, which is admitted by the configuration on its disk.</summary>
+    public bool IsOwn { get; init; }
+
     /// <summary>Call it on the server.</summary>
     /// <param name="mayBePromoted">True for a witness. The marks that a standby knows of others are true too.</param>
     /// <exception cref="AcceptorUnavailableException">The server holds something else.</exception>
@@ -176,8 +179,8 @@ internal class ModelAcceptor : IAcceptor, ISlotWitness, IDisposable
 
         // Its own configuration may name witnesses that have left.
         var known = Seat.Servers.Configuration!;
-        var newest = stored?.Epoch > known.Epoch ? stored : known;
-        _hearing.Value = new(Seat.Cluster.World, Seat.Incarnation, newest);
+        var newest = Seat.IsOwn || stored?.Epoch > known.Epoch ? stored! : known;
+        _hearing.Value = new(Seat.Cluster.World, Seat.Incarnation, Seat.IsOwn ? Seat.Configuration : newest);
         var problem = Seat.Servers.FindTwin(Seat.Slot, Server.Name)
             ?? await _marks.AdmitAsync(new ModelMarks(Seat, opening, _hearing.Value), newest);
         _admitted = problem is null ? opening : throw Server.Refusal(problem);

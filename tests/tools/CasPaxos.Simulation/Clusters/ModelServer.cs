@@ -14,8 +14,8 @@ internal sealed class ModelServer(ClientWorld world, string name, bool isNode, S
     /// <summary>Raised after a row was written or erased.</summary>
     public event Action<RegisterKey>? RowChanged;
 
-    /// <summary>Raised after it has accepted a proposer's value.</summary>
-    public event Action<RegisterKey, Ballot>? Accepted;
+    /// <summary>Raised after it has answered a prepare with a promise.</summary>
+    public event Action<RegisterKey, Ballot>? Promised;
 
     /// <summary>Raised after it has adopted a newer configuration.</summary>
     public event Action? Adopted;
@@ -56,6 +56,9 @@ internal sealed class ModelServer(ClientWorld world, string name, bool isNode, S
     /// <summary>It answers batches, but cannot raise its mark.</summary>
     public Spell MarksFail { get; } = new(world);
 
+    /// <summary>It refuses all accepts, but takes installs.</summary>
+    public Spell Refusing { get; } = new(world);
+
     /// <summary>False to wipe an old copy that no witness has exposed, in place of letting it serve.</summary>
     public bool MayServeOld { get; set; }
 
@@ -71,16 +74,23 @@ internal sealed class ModelServer(ClientWorld world, string name, bool isNode, S
     /// <summary>The share of requests that the network loses, repeats, or delivers after their failure.</summary>
     public double FaultRate { get; set; }
 
+    /// <summary>By the name of a process: until when its link loses all requests, or else all answers.</summary>
+    public Dictionary<string, (double Until, bool LosesRequests)> Cuts { get; } = [];
+
     /// <summary>Gets the name of a request, and what delivers it again. It returns true if the request waits.</summary>
     public Func<string, Action, bool>? Defer { get; set; }
 
     /// <summary>The share of writing batches that it refuses, so that values reach only some stores.</summary>
     public double RefusalRate { get; set; }
 
-    /// <summary>True if its pages for a change have a floor above its promises, as the ceiling of a node is.</summary>
-    public bool HasCeiling { get; set; }
+    /// <summary>Decides about a request.</summary>
+    public Func<RegisterKey, AcceptorState, AcceptorRequest, Decision> Rule { get; set; } =
+        static (_, state, request) => Acceptor.Decide(state, request);
 
-    public bool IsDown => world.Now < _downUntil;
+    /// <summary>True while it runs, but no new request reaches it.</summary>
+    public bool IsCutOff { get; set; }
+
+    public bool IsDown => world.Now < _downUntil || IsCutOff;
 
     public bool IsAt(string? address) => address == Address || address == OtherAddress;
 
@@ -114,21 +124,23 @@ internal sealed class ModelServer(ClientWorld world, string name, bool isNode, S
 
     /// <summary>Answers a batch by the shipped rules.</summary>
     public IReadOnlyList<AcceptorReply> Decide(IReadOnlyList<AcceptorCall> batch) =>
-        batch[0].Request is AcceptorRequest.Accept && world.Random.Chance(RefusalRate)
+        batch[0].Request is AcceptorRequest.Accept && (Refusing.IsOn || world.Random.Chance(RefusalRate))
             ? throw new AcceptorUnavailableException($"{name} is busy.", mayHaveTakenEffect: true)
             : [.. batch.Select(Decide)];
 
     private AcceptorReply Decide(AcceptorCall call)
     {
         var state = Disk.State.Of(row: null).For(call.Key, Disk.Rows.GetValueOrDefault(call.Key));
-        var (reply, persist) = Acceptor.Decide(state, call.Request);
+        var (reply, persist) = Rule(call.Key, state, call.Request);
         if (persist is { } next)
         {
             Persist(call.Key, next);
-            if (call.Request is AcceptorRequest.Accept accept && next.Accepted == accept.Ballot)
-            {
-                Accepted?.Invoke(call.Key, accept.Ballot);
-            }
+        }
+
+        if (call.Request is AcceptorRequest.Prepare prepare && reply is AcceptorReply.Promised
+            && !ReferenceEquals(state.Row, AcceptorRow.Lost))
+        {
+            Promised?.Invoke(call.Key, prepare.Ballot);
         }
 
         world.Hash(call.Key, state.Promised.Counter);

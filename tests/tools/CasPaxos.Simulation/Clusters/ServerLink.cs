@@ -44,7 +44,7 @@ internal sealed class ServerLink(ClientWorld world, string process, ModelServer 
     public Task<T> CallAsync<T>(string what, Func<T> request, CancellationToken cancellationToken = default)
     {
         var call = new Call<T>(what, request, server.Opening, new());
-        var fault = world.Random.Chance(server.FaultRate) ? (Fault)world.Random.Between(1, 4) : Fault.None;
+        var fault = DrawFault();
         if (server.IsDown)
         {
             Fail(call, 2 * OneWay, "The connection was refused.", mayHaveTakenEffect: false);
@@ -68,6 +68,10 @@ internal sealed class ServerLink(ClientWorld world, string process, ModelServer 
 
         return call.Answer.Task.WaitAsync(cancellationToken);
     }
+
+    private Fault DrawFault() => server.Cuts.GetValueOrDefault(process) is var cut && world.Now < cut.Until
+        ? cut.LosesRequests ? Fault.RequestLost : Fault.AnswerLost
+        : world.Random.Chance(server.FaultRate) ? (Fault)world.Random.Between(1, 4) : Fault.None;
 
     private void Deliver<T>(Call<T> call, bool isAnswered) => server.Enqueue(() =>
     {

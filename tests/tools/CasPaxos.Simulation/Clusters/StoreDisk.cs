@@ -15,6 +15,9 @@ internal sealed record StoreDisk
 
     public Floors Floors { get; init; }
 
+    /// <summary>It is above all promises that the store keeps only in memory.</summary>
+    public long Ceiling { get; init; }
+
     public ImmutableSortedDictionary<RegisterKey, AcceptorRow> Rows { get; init; } =
         ImmutableSortedDictionary<RegisterKey, AcceptorRow>.Empty;
 
@@ -76,7 +79,10 @@ internal sealed record StoreDisk
                 && row.Key.Text.StartsWith(request.Prefix, StringComparison.Ordinal))
             .Select(row => new ScannedRow(row.Key, row.Value.Accepted, ValueOf(row.Value), row.Value.Promised))
             .ToList();
-        return new([.. rows.Take(request.Limit)], Complete: rows.Count <= request.Limit) { Floors = Floors };
+        return new([.. rows.Take(request.Limit)], Complete: rows.Count <= request.Limit)
+        {
+            Floors = PromiseMemory.Listed(Floors, Ceiling),
+        };
 
         ReadOnlyMemory<byte> ValueOf(AcceptorRow row) =>
             request.WithValues ? row.Value : row.Value[..Math.Min(row.Value.Length, RecordHead.BytesMax)];

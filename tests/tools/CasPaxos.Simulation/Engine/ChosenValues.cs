@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using CasPaxos.Acceptors;
-using CasPaxos.Partitions;
 using CasPaxos.Proposers;
+using CasPaxos.Reconfiguration;
 using CasPaxos.Records;
 
 namespace CasPaxos.Simulation;
@@ -47,7 +47,6 @@ internal sealed class ChosenValues(World world, int register)
         var record = RecordCodec.Decode(accept.Value);
         var proposal = new Proposal(sender, send.Attempt, accept, record, send.Configuration);
         _proposals.Add(accept.Ballot, proposal);
-        world.Cuts?.Proposed(register, accept.Ballot);
         var newest = _chosen.LastOrDefault();
         if (newest is null)
         {
@@ -103,28 +102,6 @@ internal sealed class ChosenValues(World world, int register)
         }
     }
 
-    /// <summary>True for a chosen value, and for one with a quorum in a team of a hand-over (rule P4).</summary>
-    public bool MayBeInstalled(Ballot ballot) =>
-        _proposals.GetValueOrDefault(ballot) is { IsChosen: true } or { IsAgreed: true };
-
-    /// <summary>In a hand-over, installs can complete the quorum of a value.</summary>
-    public void Installed(Database store, Ballot ballot)
-    {
-        if (store.Configuration is { Map: not null } known && _proposals.TryGetValue(ballot, out var proposal))
-        {
-            var (view, holders) = (known.For(world.Keys[register]), Holders(proposal, known));
-            proposal.IsAgreed |= view.Holder.IsMoving
-                ? view.Halves.Any(half => half.IsQuorum(holders, half.AcceptQuorum))
-                : view.IsAcceptQuorum(holders);
-            proposal.Installed.Add(store.Incarnation);
-            proposal.Dropped.Remove(store.Incarnation);
-            Consider(proposal);
-        }
-    }
-
-    /// <summary>Called when a store drops a leftover. Its vote does not count if the partition returns.</summary>
-    public void Dropped(Database store) => _open.ForEach(proposal => proposal.Dropped.Add(store.Incarnation));
-
     public bool IsEverywhere(Ballot ballot) =>
         _proposals[ballot].Slots == _proposals[ballot].Configuration.All;
 
@@ -140,21 +117,13 @@ internal sealed class ChosenValues(World world, int register)
         {
             proposal.IsChosen = true;
             Sealed.Chosen(proposal.Ballot);
-            world.Cuts?.Chosen(register, proposal.Ballot, proposal.Record.IsTombstone);
             Choose(proposal);
         }
     }
 
-    private bool IsHeldByNewest(Proposal proposal) => world.Configuration.For(world.Keys[register]).IsAcceptQuorum(
-        Holders(proposal, world.Configuration).Except(SlotsOf(proposal.Dropped, world.Configuration)));
-
-    /// <summary>The slots of a configuration whose stores have got the value.</summary>
-    private static SlotSet Holders(Proposal proposal, Configuration configuration) => SlotsOf(
-        proposal.Slots.ToList().Select(slot => proposal.Configuration.Incarnations[slot]).Concat(proposal.Installed),
-        configuration);
-
-    private static SlotSet SlotsOf(IEnumerable<Guid> stores, Configuration configuration) =>
-        SlotSet.Of(stores.Select(configuration.FindSlot).OfType<int>());
+    private bool IsHeldByNewest(Proposal proposal) => world.Configuration.IsAcceptQuorum(SlotSet.Of(
+        proposal.Slots.ToList().Select(slot => world.Configuration.FindSlot(proposal.Configuration.Incarnations[slot]))
+            .OfType<int>()));
 
     private void Choose(Proposal proposal)
     {
@@ -198,7 +167,7 @@ internal sealed class ChosenValues(World world, int register)
 
         if (register == world.ConfigurationRegister && !proposal.Record.IsTombstone)
         {
-            world.Decide(world.Decode(proposal.Record.Payload).Configuration);
+            world.Decide(ConfigurationCodec.Decode(proposal.Record.Payload.Span).Configuration);
         }
     }
 
@@ -333,13 +302,7 @@ internal sealed class ChosenValues(World world, int register)
 
         public SlotSet Slots { get; set; }
 
-        public HashSet<Guid> Installed => field ??= [];
-
-        public HashSet<Guid> Dropped => field ??= [];
-
         public bool IsChosen { get; set; }
-
-        public bool IsAgreed { get; set; }
 
         public override string ToString() => Describe.Record(record);
     }

@@ -1,6 +1,5 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Changes;
-using CasPaxos.Partitions;
 using CasPaxos.Proposers;
 using CasPaxos.Reconfiguration;
 
@@ -15,9 +14,6 @@ internal sealed class Controller(World world, int index) : IReplyTarget
     private const int SlotsMax = 5;
 
     private readonly SimulationRandom _random = world.Random;
-    private readonly TeamChanges? _teams = world.Teams is null ? null : new TeamChanges(world);
-    private readonly Seeder? _seeder = world.Seeds ? new Seeder(world) : null;
-    private (ChangeStep Step, IStepCopies? Copies)? _ahead;
     private Configuration? _joint; // The last one of this run; null if the run has taken part in no change.
 
     /// <summary>
@@ -94,7 +90,7 @@ internal sealed class Controller(World world, int index) : IReplyTarget
         var known = world.Nodes[Node].Configuration;
         Execute(new Change.Read(), current =>
         {
-            var record = current.Exists ? world.Decode(current.Payload) : new(known);
+            var record = current.Exists ? ConfigurationCodec.Decode(current.Payload.Span) : new(known);
             if (record.Configuration.Epoch < known.Epoch || (!current.Exists && known.Epoch > 1))
             {
                 world.Invariants.Violate(Register, "configurations never go back", $"{this} knew epoch {known.Epoch}.");
@@ -117,32 +113,16 @@ internal sealed class Controller(World world, int index) : IReplyTarget
             world.Statistics.Add(Count.Reconfigurations);
             Begin();
         }
-        else if (_teams?.Draw(record) is { } drawn && world.Supply.TryPlan(drawn.Configuration))
-        {
-            Write(new Change.CompareAndSwap(read, ConfigurationCodec.Encode(drawn)));
-        }
-        else if (record.Change is null && _teams is not null)
-        {
-            Begin();
-        }
         else if (record.Change is null)
         {
             var next = DrawChange(configuration);
             if (world.Supply.TryPlan(next.Configuration))
             {
-                Write(new Change.CompareAndSwap(read, ConfigurationCodec.Encode(next)), Applied);
+                Write(new Change.CompareAndSwap(read, ConfigurationCodec.Encode(next)));
             }
             else
             {
                 Begin();
-            }
-
-            void Applied()
-            {
-                if (world.Loads && !next.Configuration.IsJoint)
-                {
-                    Loader.Begin(world, Node, configuration, next.Configuration);
-                }
             }
         }
         else if (_random.Chance(0.02))
@@ -160,7 +140,7 @@ internal sealed class Controller(World world, int index) : IReplyTarget
     private void Announce(Configuration configuration, Configuration to)
     {
         world.Nodes[Node].Use(configuration);
-        foreach (var slot in _teams?.DrawListeners(configuration, to) ?? to.All)
+        foreach (var slot in to.All)
         {
             var request = new AcceptorRequest.Read(configuration.Epoch);
             world.Network.Introduce(this, new Effect.Send(slot, Attempt: 0, request, to), configuration);
@@ -175,9 +155,9 @@ internal sealed class Controller(World world, int index) : IReplyTarget
         }
         else if (step.Left.Count == 0)
         {
-            _seeder?.OnRewritten(step);
             var change = (Change.CompareAndSwap)step.ToChange();
-            world.Invariants.Epochs!.Stepped(step.Configuration, world.Decode(change.Payload).Configuration);
+            world.Invariants.Epochs!.Stepped(
+                step.Configuration, ConfigurationCodec.Decode(change.Payload.Span).Configuration);
             Write(change);
         }
         else
@@ -212,31 +192,7 @@ internal sealed class Controller(World world, int index) : IReplyTarget
     /// <summary>Asks the slots for their next registers. After some time, it continues with the answers.</summary>
     private void List(ChangeStep step)
     {
-        (step, var copies) = _ahead is { } early && early.Step.TryTakePlaceOf(step) ? early : (step, Ask(step));
-        world.Statistics.Add(Count.StepsListedAhead, step == _ahead?.Step ? 1 : 0);
-        _ahead = null;
-        world.Events.After(3 * world.Scenario.LatencyMax, () =>
-        {
-            if (step.IsListed)
-            {
-                _ahead = world.Seeds && step.LookAhead() is { } next ? (next, Ask(next)) : null;
-                copies?.Copy();
-                Take(step);
-            }
-            else
-            {
-                Read();
-            }
-        });
-    }
-
-    private IStepCopies? Ask(ChangeStep step)
-    {
-        _seeder?.Begin(step);
-        var limit = _random.Between(1, world.Seeds ? 8 : 3);
-        IStepCopies? copies = !world.CatchesUp || !_random.Chance(0.9) ? null
-            : step.Configuration.IsHandingOver ? new HandOverCopies(world, step)
-            : new StepCopies(world, step);
+        var limit = _random.Between(1, 3);
         foreach (var slot in step.Lists)
         {
             var store = world.FindStore(step.Configuration.Incarnations[slot]);
@@ -247,14 +203,22 @@ internal sealed class Controller(World world, int index) : IReplyTarget
                     if (store.List(step.Configuration.Epoch, step.After, limit) is var (keys, isLast, floors))
                     {
                         step.Add(slot, keys, isLast, floors);
-                        copies?.Add(slot, store, keys, floors);
-                        _seeder?.OnListed(step, store, keys, isLast);
                     }
                 });
             }
         }
 
-        return copies;
+        world.Events.After(3 * world.Scenario.LatencyMax, () =>
+        {
+            if (step.IsListed)
+            {
+                Take(step);
+            }
+            else
+            {
+                Read();
+            }
+        });
     }
 
     /// <summary>
@@ -272,10 +236,9 @@ internal sealed class Controller(World world, int index) : IReplyTarget
         }
 
         var some = _random.Pick<int>([.. slots]);
-        var restores = world.Loads && before.Epoch <= 2 && _random.Chance(0.8);
-        if (lost is null && (restores || _random.Chance(0.1)))
+        if (lost is null && _random.Chance(0.1))
         {
-            return new ConfigurationRecord(some % 2 == 0 && !restores
+            return new ConfigurationRecord(some % 2 == 0
                 ? before.Readdress(some, $"address {before.Epoch}")
                 : before.RaiseVersionFloor(before.Floors.Version + (10 * before.Epoch)));
         }
@@ -300,11 +263,11 @@ internal sealed class Controller(World world, int index) : IReplyTarget
             accept);
     }
 
-    private void Write(Change change, Action? onApplied = null) => Execute(
-        change, current => Proceed(world.Decode(current.Payload), current.ETag), onApplied);
+    private void Write(Change change) =>
+        Execute(change, current => Proceed(ConfigurationCodec.Decode(current.Payload.Span), current.ETag));
 
     /// <summary>Changes or reads the configuration register, and continues with its state.</summary>
-    private void Execute(Change change, Action<Snapshot> next, Action? onApplied = null)
+    private void Execute(Change change, Action<Snapshot> next)
     {
         if (!world.Nodes[Node].IsUp)
         {
@@ -317,7 +280,6 @@ internal sealed class Controller(World world, int index) : IReplyTarget
             switch (outcome)
             {
                 case Outcome.Applied applied:
-                    onApplied?.Invoke();
                     next(applied.Current);
                     break;
                 case Outcome.Refused refused:

@@ -1,5 +1,4 @@
 using CasPaxos.Acceptors;
-using CasPaxos.Copies;
 using CasPaxos.Reconfiguration;
 
 namespace CasPaxos.Simulation;
@@ -43,8 +42,6 @@ internal sealed class Database
         _durable = new AcceptorRow?[world.Keys.Length];
         _running = new AcceptorRow?[_durable.Length];
         Memory = SlotMemory.Of(world, index);
-        Snapshots = world.Cuts is null ? null : new StoreSnapshots(world, this);
-        Copies = world.CatchesUp ? new StoreCopies(world) : null;
         Hosts = [new AcceptorHost(world, this, 0), new AcceptorHost(world, this, 1)];
     }
 
@@ -65,12 +62,6 @@ internal sealed class Database
 
     /// <summary>Its promises in memory; null if it writes each promise into a row.</summary>
     public SlotMemory? Memory { get; private set; }
-
-    /// <summary>Null if the seed takes no cuts.</summary>
-    public StoreSnapshots? Snapshots { get; }
-
-    /// <summary>Null if the stores of the seed do not catch up.</summary>
-    public StoreCopies? Copies { get; private set; }
 
     public bool HasLostRows => _lost.Count > 0;
 
@@ -93,7 +84,6 @@ internal sealed class Database
         Array.Clear(_durable);
         _lost.Clear();
         Memory = SlotMemory.Of(_world, Index);
-        Copies = Copies is null ? null : new StoreCopies(_world);
         _store = new StoreState(incarnation);
         IsUp = true;
     }
@@ -129,8 +119,6 @@ internal sealed class Database
         _batch = null;
         _waiting.Clear();
         Memory?.Crash();
-        Snapshots?.Crash();
-        Copies?.Crash();
         Hosts[0].Crash();
         Hosts[1].Crash();
     }
@@ -189,26 +177,10 @@ internal sealed class Database
         return true;
     }
 
-    /// <summary>Installs a row between two batches. Does nothing while one is written, or during a hold.</summary>
-    public void TryInstall(int register, long epoch, InstallTicket ticket, CopiedRow copy)
+    /// <summary>Begins the next batch, unless one is under way.</summary>
+    private void RunNext()
     {
-        if (IsUp && _batch is null && !Snapshots!.StandsStill(_store)
-            && Copies!.Installs.Decide(Stored(register).For(copy.Key, _durable[register]), epoch, ticket, copy)
-                is { } row)
-        {
-            _world.Invariants.Installed(this, register, row.Accepted);
-            Copies.Check(register, _lost.Remove(register, out var lost) ? _store.Of(lost) : Stored(register), row);
-            Snapshots.Save(register, _durable[register], row);
-            Copies.Changed(register, _durable[register], row);
-            _durable[register] = row;
-            _world.Statistics.Add(Count.RowsInstalled);
-        }
-    }
-
-    /// <summary>Begins the next batch, unless one is under way or the database stands still for a cut.</summary>
-    public void RunNext()
-    {
-        if (_batch is not null || Snapshots?.StandsStill(_store) == true || !_waiting.TryDequeue(out _batch))
+        if (_batch is not null || !_waiting.TryDequeue(out _batch))
         {
             return;
         }
@@ -239,17 +211,11 @@ internal sealed class Database
         }
 
         var state = _next.Of(_running[request.Register]);
-        state = state.For(_world.Keys[request.Register], state.Row);
         var decision = Memory?.Decide(request.Register, state, request.Request)
             ?? Acceptor.Decide(state, request.Request);
         if (decision.Persist is { } persist)
         {
             _running[request.Register] = persist.Row;
-            if (persist.Row is null)
-            {
-                Copies?.Installs.OnErased(_world.Keys[request.Register]);
-            }
-
             var floors = new Floors(persist.Floor, persist.VersionFloor);
             _next = floors == _next.Floors ? _next : _next with { Floors = floors };
         }
@@ -309,12 +275,6 @@ internal sealed class Database
             {
                 var before = store.Of(_durable[i] != _running[i] && _lost.Remove(i, out var lost) ? lost : _durable[i]);
                 before = _durable[i] != _running[i] ? Memory?.Before(i, before) ?? before : before;
-                Snapshots?.Save(i, _durable[i], _running[i]);
-                if (_durable[i] != _running[i])
-                {
-                    Copies?.Changed(i, _durable[i], _running[i]);
-                }
-
                 _durable[i] = _running[i];
                 _world.Invariants.Stored(Index, i, before, Stored(i));
             }

@@ -1,5 +1,4 @@
 using CasPaxos.Acceptors;
-using CasPaxos.Partitions;
 
 namespace CasPaxos.Simulation;
 
@@ -60,11 +59,8 @@ internal sealed class EpochBallots(World world)
     {
         for (var register = 0; !next.IsJoint && register < world.Keys.Length; register++)
         {
-            if (joint.For(world.Keys[register]).IsJoint)
-            {
-                _floors[(register, joint.Epoch)] = next.Floors.Ballot;
-                Check(register, joint.Epoch);
-            }
+            _floors[(register, joint.Epoch)] = next.Floors.Ballot;
+            Check(register, joint.Epoch);
         }
     }
 

@@ -1,6 +1,5 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Erasing;
-using CasPaxos.Partitions;
 using CasPaxos.Proposers;
 using CasPaxos.Records;
 
@@ -100,7 +99,7 @@ internal sealed class EraserWorker(World world, int index)
 
         public void Begin()
         {
-            var configuration = world.Nodes[node].Configuration.For(world.Keys[register]);
+            var configuration = world.Nodes[node].Configuration;
             var slots = Enumerable.Range(0, configuration.Members.Length).Where(configuration.All.Contains);
             var slot = slots.ElementAt(world.Random.Between(0, configuration.Slots - 1));
             var accepted = BallotAt(world.FindStore(configuration.Incarnations[slot]));

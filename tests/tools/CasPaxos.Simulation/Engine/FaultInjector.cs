@@ -15,7 +15,7 @@ internal sealed class FaultInjector(World world)
         Repeat(faults.ProposerCrashEvery, CrashProposer);
         Repeat(faults.PauseEvery, PauseNode);
         Repeat(faults.DuplicateActivationEvery, DuplicateActivation);
-        Repeat((world.Teams is null ? 4 : 100) * faults.ReconfigureEvery, world.Supply.LoseOne);
+        Repeat(4 * faults.ReconfigureEvery, world.Supply.LoseOne);
         if (world.Scenario.PutsBack)
         {
             new Restoration(world).Begin();

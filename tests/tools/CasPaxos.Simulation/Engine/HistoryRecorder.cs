@@ -48,23 +48,8 @@ internal sealed class HistoryRecorder(int registers)
         _history.Add(new HistoryOperation(client, KeyOf(run.Register), Translate(run.Change), told, start, end));
     }
 
-    /// <summary>Records a change that begins now. Its outcome is unknown until the result is called.</summary>
-    public Action<Outcome> AddOpen(World world, string client, int register, Change change)
-    {
-        var (place, start) = (_history.Count, world.Stamp());
-        _history.Add(Ending(HistoryOutcome.Unknown.Instance, HistoryOperation.NeverEnded));
-        return outcome => _history[place] = Ending(Translate(outcome), world.Stamp());
-
-        HistoryOperation Ending(HistoryOutcome told, long end) =>
-            new(client, KeyOf(register), Translate(change), told, start, end);
-    }
-
     public void AddLastRead(World world, int register, long start, Outcome.Applied outcome) =>
         _history.Add(LastRead(world, register, start, outcome));
-
-    public void AddListed(World world, int register, long start, Snapshot found) => _history.Add(
-        LastRead(world, register, start, new Outcome.Applied(found.ETag, found, Recovered: false))
-            with { Client = "listing" });
 
     public void AddPossibleRead(World world, int register, Snapshot found) => PossibleReads.Add(
         LastRead(world, register, world.Stamp(), new Outcome.Applied(found.ETag, found, Recovered: false)));

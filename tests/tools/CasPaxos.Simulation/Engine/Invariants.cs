@@ -79,12 +79,6 @@ internal sealed class Invariants
     public void Answered(IReplyTarget proposer, Position position) =>
         _values[proposer.Register].Answered(proposer, position);
 
-    /// <inheritdoc cref="ChosenValues.MayBeInstalled"/>
-    public bool MayBeInstalled(int register, Ballot ballot) => _values[register].MayBeInstalled(ballot);
-
-    /// <summary>Called before a store installs a row.</summary>
-    public void Installed(Database store, int register, Ballot ballot) => _values[register].Installed(store, ballot);
-
     /// <summary>Called when a new configuration is decided.</summary>
     public void Decided() => Array.ForEach(_values, static values => values.Decided());
 
@@ -136,15 +130,7 @@ internal sealed class Invariants
             Violate(register, "promises are kept", $"Acceptor {slot} accepts {row.Accepted} below {before.Promised}.");
         }
 
-        var store = _world.Databases[slot];
-        _world.Teams?.Stored(store, register, before.Row, after.Row);
-        if (before.Row is not null && after.Row is null && _world.Teams?.IsLeftover(store, register) == true)
-        {
-            _world.Statistics.Add(Count.LeftoversDropped);
-            _values[register].Dropped(store);
-            store.Copies!.Dropped(register);
-        }
-        else if (before.Row is { Accepted.IsZero: false } erased && after.Row is null
+        if (before.Row is { Accepted.IsZero: false } erased && after.Row is null
             && !_values[register].IsEverywhere(erased.Accepted))
         {
             Violate(

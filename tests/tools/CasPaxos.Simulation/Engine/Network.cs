@@ -123,8 +123,7 @@ internal sealed class Network(World world)
     private void Deliver(Envelope request)
     {
         var store = world.FindStore(request.Send.Configuration.Incarnations[request.Send.Slot]);
-        if (store is not { IsUp: true } || store.IsCut(request.Sender.Node, isReply: false)
-            || world.Supply.Refuses(store, request.Introduced))
+        if (store is not { IsUp: true } || store.IsCut(request.Sender.Node, isReply: false))
         {
             TraceLoss(request);
             return;
@@ -157,7 +156,7 @@ internal sealed class Network(World world)
 
         if (reply is AcceptorReply.Behind && request.Introduced is null)
         {
-            Introduce(sender, request.Send, request.Send.Configuration.Whole);
+            Introduce(sender, request.Send, request.Send.Configuration);
         }
         else
         {

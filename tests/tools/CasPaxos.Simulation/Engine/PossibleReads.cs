@@ -1,5 +1,4 @@
 using CasPaxos.Acceptors;
-using CasPaxos.Partitions;
 using CasPaxos.Records;
 
 namespace CasPaxos.Simulation;
@@ -15,12 +14,12 @@ internal static class PossibleReads
     /// <summary>Returns the different states that reads of a register may find.</summary>
     public static List<Snapshot> Of(World world, int register)
     {
-        var configuration = world.Configuration.For(world.Keys[register]);
+        var configuration = world.Configuration;
         var slots = default(SlotSet);
         var rows = new AcceptorRow[configuration.Incarnations.Length];
         foreach (var slot in configuration.All)
         {
-            if (world.Supply.FindSound(configuration.Incarnations[slot]) is { IsRefused: false } store
+            if (world.FindStore(configuration.Incarnations[slot]) is { IsRefused: false } store
                 && store.Stored(register).Row != AcceptorRow.Lost)
             {
                 slots = slots.With(slot);

@@ -1,5 +1,4 @@
 using CasPaxos.Acceptors;
-using CasPaxos.Partitions;
 
 namespace CasPaxos.Simulation;
 
@@ -12,7 +11,6 @@ internal sealed class StoreSupply(World world)
     private const int DatabasesMax = 12;
 
     private readonly List<Configuration> _planned = [];
-    private readonly Dictionary<Guid, long> _returned = []; // With the epoch in which they were no members.
 
     /// <summary>The configurations that count: the one that was decided, and those that may be decided next.</summary>
     private IEnumerable<Configuration> Possible =>
@@ -33,11 +31,11 @@ internal sealed class StoreSupply(World world)
     /// <summary>
     /// Returns an empty database with a new name: a new one, or one that was a member before or has lost its data.
     /// </summary>
-    /// <param name="taken">Stores that are about to join.</param>
-    public Member Provide(params Member[] taken)
+    public Member Provide()
     {
         var incarnation = world.Random.NextGuid();
-        var unused = FindUnused(taken);
+        var unused = Array.FindAll(
+            world.Databases, database => !Possible.Any(one => one.Incarnations.Contains(database.Incarnation)));
         if (unused.Length > 0 && (world.Databases.Length >= DatabasesMax || world.Random.Chance(0.5)))
         {
             world.Random.Pick<Database>(unused).Initialize(incarnation);
@@ -48,45 +46,6 @@ internal sealed class StoreSupply(World world)
         }
 
         return new Member(incarnation);
-    }
-
-    /// <summary>Returns a former member with its old rows, as an operator may do by mistake (rule P9).</summary>
-    public Member? ProvideUsed(Member[] taken)
-    {
-        if (Array.Find(FindUnused(taken), static database => database.Configuration is not null) is not { } used)
-        {
-            return null;
-        }
-
-        _returned.TryAdd(used.Incarnation, world.Configuration.Epoch);
-        return new Member(used.Incarnation);
-    }
-
-    /// <summary>Returns an epoch in which a store from <see cref="ProvideUsed"/> had left; null for others.</summary>
-    public long? FindDeparture(Database store) =>
-        _returned.TryGetValue(store.Incarnation, out var epoch) ? epoch : null;
-
-    /// <summary>Returns the store of a member; null if it has lost its data, or must never serve again.</summary>
-    public Database? FindSound(Guid incarnation) =>
-        _returned.ContainsKey(incarnation) ? null : world.FindStore(incarnation);
-
-    /// <summary>True if a former member raises an alarm about a configuration, and does not adopt it.</summary>
-    public bool Refuses(Database store, Configuration? introduced)
-    {
-        try
-        {
-            if (introduced is not null && _returned.ContainsKey(store.Incarnation))
-            {
-                new StoreState(store.Incarnation, store.Configuration).Adopt(introduced);
-            }
-
-            return false;
-        }
-        catch (InvalidOperationException)
-        {
-            world.Statistics.Add(Count.UsedStoresRefused);
-            return true;
-        }
     }
 
     /// <summary>Empties the database of a slot, if the others can do without it. It returns under a new name.</summary>
@@ -111,11 +70,6 @@ internal sealed class StoreSupply(World world)
         }
     }
 
-    private Database[] FindUnused(Member[] taken) => Array.FindAll(
-        world.Databases,
-        database => !Array.Exists(taken, member => member.Incarnation == database.Incarnation)
-            && !Possible.Any(configuration => configuration.Incarnations.Contains(database.Incarnation)));
-
     private Database? DrawDispensable()
     {
         var store = world.FindStore(world.Random.Pick<Guid>(world.Configuration.Incarnations.AsSpan()));
@@ -127,10 +81,10 @@ internal sealed class StoreSupply(World world)
         var left = default(SlotSet);
         foreach (var slot in configuration.All)
         {
-            var store = FindSound(configuration.Incarnations[slot]);
+            var store = world.FindStore(configuration.Incarnations[slot]);
             left = store is null or { HasLostRows: true } || store == lost ? left : left.With(slot);
         }
 
-        return configuration.Teams.All(team => team.IsPrepareQuorum(left) && team.IsAcceptQuorum(left));
+        return configuration.IsPrepareQuorum(left) && configuration.IsAcceptQuorum(left);
     }
 }

@@ -1,5 +1,3 @@
-using CasPaxos.Weighing;
-
 namespace CasPaxos.Simulation;
 
 /// <summary>Draws weights. The upper half of each billion seeds has them, beside the rest of its scenario.</summary>
@@ -22,24 +20,21 @@ internal static class WeightDrawing
         return scenario with { Weights = weights, PrepareQuorum = prepare, AcceptQuorum = accept };
     }
 
-    /// <summary>Begins a change of the weights of a team.</summary>
-    public static Configuration Reweigh(Configuration team, SimulationRandom random)
+    /// <summary>Begins a change of the weights of a cluster.</summary>
+    public static Configuration Reweigh(Configuration before, SimulationRandom random)
     {
-        var weights = Draw(random, team.Slots);
+        var weights = Draw(random, before.Slots);
         var (prepare, accept) = ScenarioDrawing.Quorums(random, weights.Sum());
-        return team.BeginWeighing(weights, prepare, accept);
+        return before.BeginWeighing(weights, prepare, accept);
     }
 
-    /// <summary>Makes the first configuration of a scenario with one team.</summary>
+    /// <summary>Makes the first configuration of a scenario.</summary>
     public static Configuration Apply(Scenario scenario, Guid cluster, Guid[] incarnations) => new(
         cluster,
         epoch: 1,
         [.. incarnations.Select(static one => new Member(one))],
         [Half.Of(SlotSet.First(scenario.Slots), scenario.Weights, scenario.PrepareQuorum, scenario.AcceptQuorum)],
         floors: default);
-
-    public static Configuration Weigh(Configuration first, SimulationRandom random) =>
-        FirstWeights.Apply(first, Draw(random, first.Slots));
 
     /// <summary>Most are small, so that several slots matter.</summary>
     private static int[] Draw(SimulationRandom random, int slots) =>

@@ -1,7 +1,5 @@
-using System.Text;
 using CasPaxos.Acceptors;
 using CasPaxos.Changes;
-using CasPaxos.Partitions;
 using CasPaxos.Reconfiguration;
 
 namespace CasPaxos.Simulation;
@@ -17,19 +15,12 @@ internal sealed class World
     private const long SettleMax = 60 * TimeSpan.TicksPerSecond;
 
     private readonly Client[] _clients;
-    private readonly Dictionary<string, ConfigurationRecord> _records = [];
     private long _lastStamp;
 
     public World(long seed, bool traced)
     {
         Random = new SimulationRandom(seed);
-        Teams = seed >= TeamJudge.FirstSeed ? new TeamJudge(this) : null;
-        Scenario = Teams is null ? ScenarioDrawing.Draw(seed, Random) : TeamChanges.DrawScenario(seed, Random);
-        if (seed >= CutJudge.FirstSeed && Scenario.Registers is { Length: < 3 } few)
-        {
-            Scenario = Scenario with { Registers = [few[0], few[^1], few[0]] }; // One register cannot be torn.
-        }
-
+        Scenario = ScenarioDrawing.Draw(seed, Random);
         Trace = new Trace(Events, traced);
         Keys =
         [
@@ -41,17 +32,9 @@ internal sealed class World
             incarnations[i] = Random.NextGuid();
         }
 
-        Configuration = Teams is not null && Scenario.Slots > Team.Size
-            ? MapChanges.Plan(
-                Random.NextGuid(), [.. incarnations.Select(static one => new Member(one))], Scenario.Slots / Team.Size)
-            : WeightDrawing.Apply(Scenario, Random.NextGuid(), incarnations);
+        Configuration = WeightDrawing.Apply(Scenario, Random.NextGuid(), incarnations);
         Weighs = WeightDrawing.Weighs(seed);
-        Configuration = Weighs && Teams is not null ? WeightDrawing.Weigh(Configuration, Random) : Configuration;
         Invariants = new Invariants(this);
-        Cuts = seed >= CutJudge.FirstSeed ? new CutJudge(this) : null;
-        CatchesUp = seed >= CatchUpPass.FirstSeed && !Scenario.PutsBack;
-        Seeds = CatchesUp && Seeder.IsIn(seed);
-        Loads = seed >= Loader.FirstSeed && Teams is null && ScenarioDrawing.Reconfigures(seed);
         Databases = [.. incarnations.Select(
             (incarnation, index) => new Database(this, index, new StoreState(incarnation, Configuration)))];
 
@@ -86,21 +69,6 @@ internal sealed class World
     public Statistics Statistics { get; } = new();
 
     public Invariants Invariants { get; }
-
-    /// <summary>Null if the seed takes no cuts.</summary>
-    public CutJudge? Cuts { get; }
-
-    /// <summary>Null if the cluster of the seed never has a second team.</summary>
-    public TeamJudge? Teams { get; }
-
-    /// <summary>True if the stores follow each other's journals.</summary>
-    public bool CatchesUp { get; }
-
-    /// <summary>True if changes list steps ahead, and give positions to new members.</summary>
-    public bool Seeds { get; }
-
-    /// <summary>True if the first rise of the version floor is that of a restore.</summary>
-    public bool Loads { get; }
 
     /// <summary>The keys of all registers. The last one is the configuration register, which no client uses.</summary>
     public RegisterKey[] Keys { get; }
@@ -149,13 +117,6 @@ internal sealed class World
         return null;
     }
 
-    /// <summary>Reads a value of the configuration register. Each is decoded once, because a map takes long.</summary>
-    public ConfigurationRecord Decode(ReadOnlyMemory<byte> value)
-    {
-        var text = Encoding.UTF8.GetString(value.Span);
-        return _records.GetValueOrDefault(text) ?? (_records[text] = ConfigurationCodec.Decode(value.Span));
-    }
-
     /// <summary>Called when the configuration register holds a configuration.</summary>
     public void Decide(Configuration configuration)
     {
@@ -166,7 +127,6 @@ internal sealed class World
             var isAborted = Configuration.Halves is [_, var after] && configuration.Halves[0] != after;
             Statistics.Add(Count.SlotNumbersReused, reused.Count);
             Statistics.Add(Count.ChangesAborted, isAborted ? 1 : 0);
-            Teams?.Decided(Configuration, configuration);
             Configuration = configuration;
             Invariants.Decided();
         }
@@ -186,18 +146,7 @@ internal sealed class World
 
         var faults = new FaultInjector(this);
         faults.Begin();
-        foreach (var client in _clients)
-        {
-            if (Loads)
-            {
-                Events.After(Random.NextInt64(3 * Scenario.Faults.ReconfigureEvery), client.Begin);
-            }
-            else
-            {
-                client.Begin();
-            }
-        }
-
+        Array.ForEach(_clients, static client => client.Begin());
         BeginWorkers();
         RunUntil(() => Array.TrueForAll(_clients, static client => client.IsDone), "a client waits for ever");
         Settling = true;
@@ -222,23 +171,6 @@ internal sealed class World
         {
             new EraserWorker(this, 0).Begin();
             new EraserWorker(this, 1).Begin();
-        }
-
-        if (Cuts is not null)
-        {
-            CutCoordinator.BeginLater(this, Configuration);
-            CutCoordinator.BeginLater(this, Configuration);
-        }
-
-        for (var i = 0; CatchesUp && i < 3; i++)
-        {
-            CatchUpPass.BeginLater(this);
-        }
-
-        if (Teams is not null)
-        {
-            TeamListing.BeginLater(this);
-            Stray.BeginLater(this);
         }
     }
 

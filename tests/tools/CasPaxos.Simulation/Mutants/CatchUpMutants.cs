@@ -1,6 +1,8 @@
+using CasPaxos.Simulation.Clusters;
+
 namespace CasPaxos.Simulation;
 
-/// <summary>Mutants of installs and of catching up (rules 44, 45, M17 and M20). Only their seeds find them.</summary>
+/// <summary>Mutants of installs and of catching up (rules 44, 45, M17 and M20).</summary>
 internal static class CatchUpMutants
 {
     private const string Installs = "core/Installs.cs";
@@ -26,8 +28,7 @@ internal static class CatchUpMutants
         Of(
             "install-after-erasure",
             "A slow install brings back a register that was erased since its sources were read.",
-            new Patch(Installs, "> ticket.Erasures", "> long.MaxValue - 1"))
-            with { From = CatchUpPass.FirstSeed + 280 },
+            new Patch(Installs, "> ticket.Erasures", "> long.MaxValue - 1")),
         Of(
             "install-into-lost-row",
             "A row that has lost its promise takes an install, and votes again.",
@@ -47,37 +48,37 @@ internal static class CatchUpMutants
         Of(
             "whole-one-short",
             "A store calls itself whole although an accept quorum has none of the slots that it has passed.",
-            new Patch("core/Wholeness.cs", "half.AcceptQuorum)", "half.AcceptQuorum + 1)"))
-            with { From = CatchUpPass.FirstSeed + 86 },
-        Of(
+            new Patch("core/Wholeness.cs", "half.AcceptQuorum)", "half.AcceptQuorum + 1)")),
+        OfChange(
             "copied-from-one-slot",
             "A change copies the row of one slot, and does not rewrite it, although no quorum holds it.",
             new Patch(Listed, "== CopyStep.Install", "!= CopyStep.Pass")),
-        Of(
+        OfChange(
             "copied-promise-left-behind",
             "A change copies a record, but its floor does not cover the promises of the rows.",
             new Patch("core/ChangeStep.cs", "new Floors(agreed.Promised, Version: 0)", "default(Floors)")),
-        OfSeeding(
+        OfChange(
             "ahead-from-another-key",
             "A step that was listed ahead is used although the change stands at another key.",
-            new Patch("core/ChangeStep.cs", " || real.After != After", " || real.After > After")),
-        OfSeeding(
+            new Patch("core/ChangeStep.cs", " || real.After != After", " || real.After > After"))
+            with { From = ClusterRun.FirstSeedOf("Changes") + 55 },
+        OfChange(
             "seeded-over-a-gap",
             "A new node gets a position although another controller has taken some of the steps.",
-            new Patch(Seeding, "|| leavesGap", "|| (leavesGap && epoch < 0)")) with { From = Seeder.FirstSeed + 2700 },
-        OfSeeding(
+            new Patch(Seeding, "|| leavesGap", "|| (leavesGap && epoch < 0)")),
+        OfChange(
             "seeded-unconfirmed",
             "A new node gets a position although it may have missed an install or a rewrite.",
             new Patch(Seeding, "IsListed && _unconfirmed.Count == 0", "IsListed")),
-        OfSeeding(
+        OfChange(
             "seeded-before-the-end",
             "A new node gets a position before the last page.",
             new Patch(Seeding, "IsListed && _unconfirmed.Count == 0", "_unconfirmed.Count == 0")),
     ];
 
-    private static Mutant OfSeeding(string name, string sentence, Patch patch) =>
-        new(name, sentence, patch) { From = Seeder.FirstSeed, Reconfigures = true };
+    private static Mutant OfChange(string name, string sentence, Patch patch) =>
+        new(name, sentence, patch) { From = ClusterRun.FirstSeedOf("Changes") };
 
     private static Mutant Of(string name, string sentence, params Patch[] patches) =>
-        new(name, sentence, patches) { From = CatchUpPass.FirstSeed };
+        new(name, sentence, patches) { From = ClusterRun.FirstSeedOf("Races") };
 }

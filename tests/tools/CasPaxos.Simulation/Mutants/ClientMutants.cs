@@ -1,6 +1,6 @@
 namespace CasPaxos.Simulation;
 
-/// <summary>Faults in the code that carries the protocol's messages.</summary>
+/// <summary>Faults that the seeds of the shipped library catch.</summary>
 internal static class ClientMutants
 {
     private const string Backlog = "client/Backlog.cs";
@@ -102,5 +102,11 @@ internal static class ClientMutants
         },
         .. ClusterMutants.All,
         .. JobMutants.All,
+        .. CutMutants.All,
+        .. CatchUpMutants.All,
+        .. LoadMutants.All,
+        .. TeamMutants.All,
+        .. CopyMutants.All,
+        .. WeightMutants.OfJobs,
     ];
 }

@@ -1,6 +1,8 @@
+using CasPaxos.Simulation.Clusters;
+
 namespace CasPaxos.Simulation;
 
-/// <summary>Mutants of the cut behind a backup (rules 31 to 33). Only the seeds that take cuts catch them.</summary>
+/// <summary>Mutants of the cut behind a backup (rules 31 to 33).</summary>
 internal static class CutMutants
 {
     private const string Hold = "core/Hold.cs";
@@ -8,6 +10,8 @@ internal static class CutMutants
     private const string Page = "core/CutPage.cs";
     private const string Expiry = "StopsChanges ? Stage.Ended : _stage";
     private const string Changed = "(before?.Accepted ?? Ballot.Zero) != (after?.Accepted ?? Ballot.Zero)";
+
+    private static readonly long Changes = ClusterRun.FirstSeedOf("Changes");
 
     public static readonly Mutant[] All =
     [
@@ -22,32 +26,30 @@ internal static class CutMutants
         Of(
             "expired-hold-counts",
             "A store ends its hold by itself, and does not admit it.",
-            new Patch(Hold, Expiry, "StopsChanges ? Stage.Kept : _stage"))
-            with { From = CutJudge.FirstSeed + 300 },
+            new Patch(Hold, Expiry, "StopsChanges ? Stage.Kept : _stage")),
         Of(
             "late-hold-counts",
             "A hold counts although its answer arrives after the first release was sent.",
-            new Patch(Attempt, "_isReleasing ? _held : _held.With(slot)", "_held.With(slot)")),
+            new Patch(Attempt, "isKept && _held.Contains(slot)", "isKept")),
         Of(
             "hold-repeated",
             "A store takes a repeated hold, and begins its snapshot again.",
-            new Patch(Hold, "if (_stage != Stage.Ready)", "if (_stage == Stage.Holding)"))
-            with { From = CutJudge.FirstSeed + 1150 },
+            new Patch(Hold, "if (_stage != Stage.Ready)", "if (_stage == Stage.Holding)")),
         Of(
             "cut-of-an-old-epoch",
             "A store holds for a coordinator with an older configuration.",
             new Patch(Hold, "state.Epoch != epoch ?", "state.Epoch < epoch ?"))
-            with { Reconfigures = true, From = CutJudge.FirstSeed + 2264 },
+            with { From = Changes },
         Of(
             "cut-holds-one-half",
             "During a change of the members, only the old half stands still.",
             new Patch(Attempt, "view.IsPrepareQuorum(slots)", "CutPage.Shows(view, slots)"))
-            with { Reconfigures = true, From = CutJudge.FirstSeed + 17_900 },
+            with { From = Changes + 40 },
         Of(
             "cut-reads-new-half",
             "During a change of the members, a half-filled new member counts for a register.",
             new Patch(Page, "var half = configuration.Halves[0];", "var half = configuration.Halves[^1];"))
-            with { Reconfigures = true, From = CutJudge.FirstSeed + 232 },
+            with { From = Changes },
         Of(
             "cut-one-short",
             "A cut has one slot less than a prepare quorum.",
@@ -66,7 +68,8 @@ internal static class CutMutants
         Of(
             "cut-skips-damage",
             "A damaged row counts as an answer, so an older copy takes its place.",
-            new Patch(Page, "answered = answered.Except(default(SlotSet).With(slot));", "")),
+            new Patch(Page, "answered = answered.Except(default(SlotSet).With(slot));", ""))
+            with { From = ClusterRun.FirstSeedOf("Races") + 68 },
         Of(
             "cut-beyond-a-page",
             "A page of the cut ends with the longest page of a store, and not with the shortest.",
@@ -82,12 +85,11 @@ internal static class CutMutants
         Of(
             "erasure-not-saved",
             "A store does not save a row that it erases.",
-            new Patch(Hold, Changed, $"after is not null && {Changed}"))
-            with { From = CutJudge.FirstSeed + 3100 },
+            new Patch(Hold, Changed, $"after is not null && {Changed}")),
     ];
 
     private static Mutant Of(string name, string sentence, params Patch[] patches) =>
-        new(name, sentence, patches) { From = CutJudge.FirstSeed };
+        new(name, sentence, patches) { From = ClusterRun.FirstSeedOf("Races") };
 
     private static Patch[] Quorum(string test) =>
     [

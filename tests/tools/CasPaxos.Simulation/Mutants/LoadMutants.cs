@@ -1,6 +1,8 @@
+using CasPaxos.Simulation.Clusters;
+
 namespace CasPaxos.Simulation;
 
-/// <summary>Mutants of the first restore of a cluster (rule 49). Only their own seeds find them.</summary>
+/// <summary>Mutants of the first restore of a cluster (rule 49).</summary>
 internal static class LoadMutants
 {
     public static readonly Mutant[] All =
@@ -15,7 +17,7 @@ internal static class LoadMutants
             "load-above-the-lowest-ballot",
             "A load skips the prepare with a ballot that is not the lowest.",
             "LowestBallot = new(1,",
-            "LowestBallot = new(1000,"),
+            "LowestBallot = new(64_000_000_000_000_000,"),
         Of(
             "load-by-a-minority",
             "A register counts as created when one slot has accepted it.",
@@ -24,9 +26,5 @@ internal static class LoadMutants
     ];
 
     private static Mutant Of(string name, string sentence, string old, string broken) =>
-        new(name, sentence, new Patch("core/FirstLoad.cs", old, broken))
-        {
-            From = Loader.FirstSeed,
-            Reconfigures = true,
-        };
+        new(name, sentence, new Patch("core/FirstLoad.cs", old, broken)) { From = ClusterRun.FirstSeedOf("Loads") };
 }

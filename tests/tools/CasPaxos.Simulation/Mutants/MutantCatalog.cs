@@ -7,10 +7,8 @@ internal static class MutantCatalog
     [
         .. AcceptorMutants.All, .. ProposerMutants.All, .. RecordMutants.All, .. SealMutants.All,
         .. CeilingMutants.All, .. ConfigurationMutants.All, .. CoordinationMutants.All,
-        .. CutMutants.All, .. CatchUpMutants.All, .. LoadMutants.All, .. LogMutants.All,
-        .. PartMutants.All, .. QueueMutants.All, .. CopyMutants.All, .. HealingMutants.All, .. ChainMutants.All,
-        .. TeamMutants.All, .. GrowthMutants.All, .. WeightMutants.All, .. EvictionMutants.All,
-        .. DamageMutants.All, .. ClientMutants.All,
+        .. LogMutants.All, .. PartMutants.All, .. QueueMutants.All, .. HealingMutants.All, .. ChainMutants.All,
+        .. GrowthMutants.All, .. WeightMutants.All, .. EvictionMutants.All, .. DamageMutants.All, .. ClientMutants.All,
     ];
 
     /// <summary>A mutant that is caught soon, for the default test run.</summary>

@@ -28,7 +28,7 @@ internal static class MutantLoader
 
     private static readonly ConcurrentDictionary<string, CSharpCompilation> Libraries = new();
     private static readonly Lazy<CSharpCompilation> Engine = new(() =>
-        Compile("core/", "listing/", "engine/", "kit/EventQueue.cs", "kit/SimulationRandom.cs"));
+        Compile("core/", "engine/", "kit/EventQueue.cs", "kit/SimulationRandom.cs"));
 
     private static readonly Lazy<CSharpCompilation> Model = new(() =>
         Compile("core/", "model/", "engine/Describe.cs", "engine/AssertionWatch.cs"));
@@ -40,14 +40,6 @@ internal static class MutantLoader
             .AddReferences(
                 MetadataReference.CreateFromFile(typeof(Ballot).Assembly.Location),
                 MetadataReference.CreateFromFile(typeof(IRegisterClient).Assembly.Location)));
-
-    /// <summary>The code that lets a store serve, with the simulation of copies. It uses internals too.</summary>
-    private static readonly Lazy<CSharpCompilation> Copies = new(() =>
-        Compile("slots/", "kit/SimulationRandom.cs")
-        .WithAssemblyName(typeof(MutantLoader).Assembly.GetName().Name)
-        .AddReferences(
-            MetadataReference.CreateFromFile(typeof(Ballot).Assembly.Location),
-            MetadataReference.CreateFromFile(typeof(IRegisterClient).Assembly.Location)));
 
     /// <summary>The code of streams with its simulation. This assembly's name lets it see internals.</summary>
     private static readonly Lazy<CSharpCompilation> Queues = new(() => Compile("streams/", "queues/", "kit/")
@@ -70,14 +62,12 @@ internal static class MutantLoader
     /// A patch does not fit, or the patched source does not compile.
     /// </exception>
     public static Assembly Load(Mutant mutant, bool forModel = false) =>
-        forModel || mutant.Patches.Any(static patch => patch.File.Split('/')[0] is "engine" or "listing")
+        forModel || mutant.Patches.Any(static patch => patch.File.Split('/')[0] is "engine")
             ? MutantCompiler.Load(mutant, (forModel ? Model : Engine).Value, new AssemblyLoadContext(mutant.Name))
             : mutant.Patches[0].File.StartsWith("roots/", StringComparison.Ordinal)
             ? MutantCompiler.Load(mutant, Uploads.Value, new AssemblyLoadContext(mutant.Name))
             : mutant.Patches[0].File.StartsWith("streams/", StringComparison.Ordinal)
             ? MutantCompiler.Load(mutant, Queues.Value, new AssemblyLoadContext(mutant.Name))
-            : mutant.Patches[0].File.StartsWith("slots/", StringComparison.Ordinal)
-            ? MutantCompiler.Load(mutant, Copies.Value, new AssemblyLoadContext(mutant.Name))
             : mutant.Patches[0].File.StartsWith("evictions/", StringComparison.Ordinal)
             ? MutantCompiler.Load(mutant, Evictions.Value, new AssemblyLoadContext(mutant.Name))
             : mutant.Patches.Any(IsOfClient)

@@ -18,8 +18,6 @@ internal static class MutantRunner
     /// <summary>A mutant that survives so many seeds counts as a survivor.</summary>
     public const int SeedsMax = 40_000;
 
-    private const int TeamSeedsMax = 1000;
-
     // How many more seeds are run after one that only an invariant catches. The checker may catch one of them.
     private const int SeedsForChecker = 100;
 
@@ -33,7 +31,7 @@ internal static class MutantRunner
         [
             (CoordinationMutants.All, SeedReport.Coordination), (LogMutants.All, SeedReport.Logs),
             (QueueMutants.All, SeedReport.Streams), (PartMutants.All, SeedReport.Parts),
-            (CopyMutants.All, SeedReport.Copies), (HealingMutants.All, SeedReport.Healing),
+            (HealingMutants.All, SeedReport.Healing),
             (EvictionMutants.All, SeedReport.Evictions), (ChainMutants.All, SeedReport.Backups),
             (DamageMutants.All, SeedReport.Damage), (ClientMutants.All, SeedReport.Client),
         ];
@@ -49,15 +47,11 @@ internal static class MutantRunner
 
         var clock = Stopwatch.StartNew();
         first = Math.Max(first, mutant.From);
-
-        // A seed with teams takes far longer than the others.
-        var (most, more) = first >= TeamJudge.FirstSeed
-            ? (TeamSeedsMax, 0)
-            : (SeedsMax, prefersChecker ? SeedsForChecker : 0);
-        var found = Call<string[]>(mutant, nameof(Campaign.FindViolation), first, most, more, mutant.Reconfigures);
+        var more = prefersChecker ? SeedsForChecker : 0;
+        var found = Call<string[]>(mutant, nameof(Campaign.FindViolation), first, SeedsMax, more, mutant.Reconfigures);
         if (found.Length == 0)
         {
-            return new MutantResult(mutant, null, "survived", most, clock.Elapsed);
+            return new MutantResult(mutant, null, "survived", SeedsMax, clock.Elapsed);
         }
 
         var seed = long.Parse(found[0], CultureInfo.InvariantCulture);

@@ -1,6 +1,8 @@
+using CasPaxos.Simulation.Clusters;
+
 namespace CasPaxos.Simulation;
 
-/// <summary>Mutants of teams and of the hand-over (rules P1 to P10). Only the seeds with teams catch them.</summary>
+/// <summary>Mutants of teams and of the hand-over (rules P1 to P10).</summary>
 internal static class TeamMutants
 {
     private const string Acceptors = "core/Acceptor.cs";
@@ -10,6 +12,8 @@ internal static class TeamMutants
     private const string Changes = "core/MapChanges.cs";
     private const string Cleaning = "core/Cleaning.cs";
     private const string Ended = "Map!.EndHandOver(half == 1, Epoch + 1), floors";
+
+    private static readonly long Shards = ClusterRun.FirstSeedOf("Shards");
 
     public static readonly Mutant[] All =
     [
@@ -48,7 +52,8 @@ internal static class TeamMutants
                 "core/Eraser.cs",
                 "if (Outstanding.Count == 0)",
                 "if (Outstanding.Intersect(Configuration.Holder.IsMoving ? Configuration.Halves[0].Slots "
-                    + ": Configuration.All).Count == 0)")),
+                    + ": Configuration.All).Count == 0)"))
+            with { From = Shards + 44 },
         Of(
             "listed-by-one-giver",
             "A step of a hand-over ends when one of several givers has listed its registers.",
@@ -64,7 +69,8 @@ internal static class TeamMutants
                 "core/ListedRows.cs",
                 "others) == CopyStep.Install",
                 "others) is var step && (step == CopyStep.Install || (configuration.IsHandingOver "
-                    + "&& step != CopyStep.Pass))")),
+                    + "&& step != CopyStep.Pass))"))
+            with { From = Shards + 18 },
         Of(
             "version-floor-stays-with-giver",
             "A hand-over does not pass the version floor on.",
@@ -101,7 +107,8 @@ internal static class TeamMutants
         Of(
             "late-cleaning-counts",
             "The cleaning of an earlier epoch clears later leftovers.",
-            new Patch(Cleaning, "current.Epoch == configuration.Epoch", "current.Epoch >= configuration.Epoch")),
+            new Patch(Cleaning, "current.Epoch == configuration.Epoch", "current.Epoch >= configuration.Epoch"))
+            with { From = Shards + 18 },
         Of(
             "late-drop-removes-a-row",
             "A store obeys a drop of an earlier epoch, whatever its own map says.",
@@ -109,7 +116,8 @@ internal static class TeamMutants
                 Acceptors,
                 "return new(new AcceptorReply.Fenced(state.Epoch));",
                 "return request is AcceptorRequest.Erase { Accepted.IsZero: true } "
-                    + "? Drop(state) : new(new AcceptorReply.Fenced(state.Epoch));")),
+                    + "? Drop(state) : new(new AcceptorReply.Fenced(state.Epoch));"))
+            with { From = Shards + 25 },
         Of(
             "drop-forgets-promise",
             "A drop does not raise the ballot floor.",
@@ -126,7 +134,7 @@ internal static class TeamMutants
         Of(
             "listing-of-one-team",
             "A page of a listing is complete when one team has answered.",
-            new Patch("listing/ScanScope.cs", "_views.All(", "_views.Any(")),
+            new Patch("client/ScanScope.cs", "_views.All(", "_views.Any(")),
         Of(
             "used-store-joins-a-team",
             "A store that has left the cluster serves in a new team, with its old rows.",
@@ -146,5 +154,5 @@ internal static class TeamMutants
     ];
 
     private static Mutant Of(string name, string sentence, params Patch[] patches) =>
-        new(name, sentence, patches) { From = TeamJudge.FirstSeed };
+        new(name, sentence, patches) { From = Shards };
 }

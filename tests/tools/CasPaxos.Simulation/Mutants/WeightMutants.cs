@@ -1,3 +1,5 @@
+using CasPaxos.Simulation.Clusters;
+
 namespace CasPaxos.Simulation;
 
 /// <summary>Code that counts slots in place of votes, or changes weights carelessly (rules W1 and W2).</summary>
@@ -27,16 +29,6 @@ internal static class WeightMutants
             CountSlots("core/Half.cs", "IsQuorum(slots, ScanQuorum)", "this"))
             with { Reconfigures = true, IsRare = true },
         Of(
-            "cut-counts-slots",
-            "A cut reads the snapshots of most slots, whatever their votes are.",
-            CountSlots("core/CutPage.cs", "half.IsQuorum(slots, half.PrepareQuorum)", "half"))
-            with { From = CutJudge.FirstSeed + WeightDrawing.FirstSeed },
-        Of(
-            "whole-counts-slots",
-            "A store calls itself whole when it has passed most slots, whatever their votes are.",
-            CountSlots("core/Wholeness.cs", "half.MeetsEvery(slots, half.AcceptQuorum)", "half"))
-            with { From = CatchUpPass.FirstSeed + WeightDrawing.FirstSeed },
-        Of(
             "weights-without-joint",
             "New weights count at once, before the registers are copied to their quorums.",
             new Patch(
@@ -44,6 +36,25 @@ internal static class WeightMutants
                 "[Halves[0], Half.Of(Halves[0].Slots, weights, prepare, accept)]",
                 "[.. Enumerable.Repeat(Half.Of(Halves[0].Slots, weights, prepare, accept), 2)]"))
             with { Reconfigures = true },
+    ];
+
+    /// <summary>The seeds of whole clusters catch these.</summary>
+    public static readonly Mutant[] OfJobs =
+    [
+        new(
+            "cut-counts-slots",
+            "A cut reads the snapshots of most slots, whatever their votes are.",
+            CountSlots("core/CutPage.cs", "half.IsQuorum(slots, half.PrepareQuorum)", "half"))
+        {
+            From = ClusterRun.FirstSeedOf("Races"),
+        },
+        new(
+            "whole-counts-slots",
+            "A store calls itself whole when it has passed most slots, whatever their votes are.",
+            CountSlots("core/Wholeness.cs", "half.MeetsEvery(slots, half.AcceptQuorum)", "half"))
+        {
+            From = ClusterRun.FirstSeedOf("Races"),
+        },
     ];
 
     private static Mutant Of(string name, string sentence, Patch patch) =>

@@ -94,7 +94,7 @@ internal sealed class BackupOperators(Cluster cluster, ChosenRecords chosen, Lis
         cluster.World.Note("note", $"{writer} has written {page.Registers.Count} registers. {header.Note}");
         if (header.OneMoment)
         {
-            JudgeMoment(page, file.Began);
+            new MomentJudge(cluster.World, chosen).Judge("a backup", page, file.Began);
         }
         else if (file.Mode == BackupMode.OneMoment)
         {
@@ -104,31 +104,5 @@ internal sealed class BackupOperators(Cluster cluster, ChosenRecords chosen, Lis
         {
             listings.Record(writer, new ListQuery("") { WithValues = true }, page, file.Began);
         }
-    }
-
-    /// <summary>
-    /// At one time since its beginning, a power failure could have left all of the file. So it has every write that
-    /// was acknowledged before it, and no write without those that were acknowledged before that one.
-    /// </summary>
-    private void JudgeMoment(RegisterPage page, long began)
-    {
-        var states = page.Registers.ToDictionary(one => one.Key, one => new Snapshot(one.ETag, one.Value));
-        var excused = page.Unreadable.Select(static one => one.Key).ToList();
-        var keys = chosen.Keys.Union(states.Keys).Except(excused).ToList();
-
-        // Only a proposal can make a state possible.
-        var times = keys.SelectMany(chosen.VotesOf).Select(static vote => vote.ProposedAt).Where(time => time > began);
-        if (!excused.TrueForAll(chosen.Damaged.Contains))
-        {
-            cluster.World.Violate($"a backup reports {string.Join(", ", excused)} as unreadable, but not all are");
-        }
-        else if (!times.Prepend(began).Any(time => keys.TrueForAll(key => Fits(key, time))))
-        {
-            var found = string.Join(", ", page.Registers.Select(static one => $"{one.Key} at {one.ETag.Version}"));
-            cluster.World.Violate($"since a backup began, the cluster never had its state: {found}");
-        }
-
-        bool Fits(RegisterKey key, long time) =>
-            chosen.CouldHaveLeft(key, states.GetValueOrDefault(key, Snapshot.Absent), time);
     }
 }

@@ -6,26 +6,35 @@ using CasPaxos.Simulation.Clients;
 namespace CasPaxos.Simulation.Clusters;
 
 /// <summary>A record that some store has accepted. Its times are stamps of the world.</summary>
-internal sealed class Vote(Ballot ballot, RegisterRecord record, long proposedAt)
+internal sealed class Vote(Ballot ballot, ReadOnlyMemory<byte> value, long proposedAt)
 {
     public Ballot Ballot => ballot;
 
-    public RegisterRecord Record => record;
+    public ReadOnlyMemory<byte> Value => value;
+
+    public RegisterRecord Record { get; } = RecordCodec.Decode(value);
 
     public long ProposedAt => proposedAt;
 
     public long ChosenAt { get; set; } = long.MaxValue;
+
+    /// <summary>True once a store has erased it.</summary>
+    public bool IsErased { get; set; }
 
     /// <summary>The incarnations that have ever held it.</summary>
     public HashSet<Guid> Holders { get; } = [];
 
     public SlotSet SlotsIn(Configuration configuration) =>
         SlotSet.Of(Holders.Select(configuration.FindSlot).OfType<int>());
+
+    /// <summary>True if it has a version that the register had already left behind with an older record.</summary>
+    public bool Restarts(Vote older) => Record.Version < older.Record.Version
+        || (Record.Version == older.Record.Version && older.Record.IsTombstone && !Record.IsTombstone);
 }
 
 /// <summary>
 /// Watches all disks, and so knows when each record was proposed and chosen. The judges of the jobs compare with this.
-/// It also judges each install (rule 44).
+/// It also judges each new record, each erasure and each install (rule 44).
 /// </summary>
 internal sealed class ChosenRecords
 {
@@ -87,12 +96,22 @@ internal sealed class ChosenRecords
         if (row is null && _held.GetValueOrDefault((store, key)) is { } gone
             && !configuration.IsLeftover(key, configuration.FindSlot(store)!.Value))
         {
-            _erased[(store, key)] = gone.Ballot;
+            (_erased[(store, key)], gone.IsErased) = (gone.Ballot, true);
+            if (!gone.Record.IsTombstone || configuration.For(key).All.Except(gone.SlotsIn(configuration)).Count > 0)
+            {
+                _world.Violate($"a record of {key} is erased that is no tombstone, or that a store lacks", key.Text);
+            }
+
             Erased?.Invoke(key, gone);
         }
 
+        if (row is not null && Damaged.Contains(key) && !new ValueChecksum(key).IsIntact(row.Value.Span, row.Accepted))
+        {
+            return; // Only its promise has changed.
+        }
+
         var vote = _held[(store, key)] = row is { Accepted.IsZero: false } ? FindOrAdd(key, row) : null;
-        if (vote is { ChosenAt: long.MaxValue } && vote.Holders.Add(store)
+        if (vote is not null && vote.Holders.Add(store) && vote.ChosenAt == long.MaxValue
             && configuration.For(key).IsAcceptQuorum(vote.SlotsIn(configuration)))
         {
             vote.ChosenAt = _world.Stamp();
@@ -104,7 +123,15 @@ internal sealed class ChosenRecords
         var votes = _votes[key] = VotesOf(key);
         if (votes.FindLast(vote => vote.Ballot == row.Accepted) is not { } found)
         {
-            votes.Add(found = new(row.Accepted, RecordCodec.Decode(row.Value), _world.Stamp()));
+            votes.Add(found = new(row.Accepted, row.Value, _world.Stamp()));
+            if (FindChosen(key, found.ProposedAt) is { } older && older.Ballot < found.Ballot && found.Restarts(older))
+            {
+                _world.Violate($"{found.Record.View} of {key} follows the chosen {older.Record.View}", key.Text);
+            }
+        }
+        else if (!found.Value.Span.SequenceEqual(row.Value.Span))
+        {
+            _world.Violate($"{row.Accepted} names two values of {key}", key.Text);
         }
 
         return found;

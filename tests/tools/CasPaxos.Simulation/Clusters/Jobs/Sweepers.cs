@@ -9,13 +9,16 @@ namespace CasPaxos.Simulation.Clusters;
 /// Processes that run the shipped sweeps. The checker sees a register that returns, or a retry that is applied twice.
 /// No tombstone may be erased before its age. After the faults, a few sweeps must leave equal stores without garbage.
 /// </summary>
-internal sealed class Sweepers(Cluster cluster, ChosenRecords chosen) : IClusterActor
+/// <param name="cluster">The cluster.</param>
+/// <param name="chosen">Knows the tombstones.</param>
+/// <param name="isEager">True if a further process erases each tombstone at once, without the pace of a sweep.</param>
+internal sealed class Sweepers(Cluster cluster, ChosenRecords chosen, bool isEager = false) : IClusterActor
 {
     /// <summary>One sees a tombstone, and one erases it. A repair takes two too, and may write one.</summary>
     private const int SweepsMax = 6;
 
     private readonly int _count = cluster.Random.Between(1, 2);
-    private readonly TimeSpan _age = TimeSpan.FromSeconds(cluster.Random.Pick(0, 0, 1, 4));
+    private readonly TimeSpan _age = TimeSpan.FromSeconds(isEager ? 0 : cluster.Random.Pick(0, 0, 1, 4));
     private readonly TimeSpan _interval = TimeSpan.FromSeconds(cluster.Random.Pick(0.3, 2));
 
     public override string ToString() => $"{_count} sweepers keep tombstones for {_age.TotalSeconds} s";
@@ -23,7 +26,8 @@ internal sealed class Sweepers(Cluster cluster, ChosenRecords chosen) : ICluster
     public Task RunAsync()
     {
         chosen.Erased += JudgeErasure;
-        return Task.WhenAll(Enumerable.Range(0, _count).Select(_ => cluster.KeepRunningAsync("sweeper", SweepAsync)));
+        return Task.WhenAll(Enumerable.Range(0, _count).Select(_ => cluster.KeepRunningAsync("sweeper", SweepAsync))
+            .Append(isEager ? cluster.KeepRunningAsync("eraser", EraseAsync) : Task.CompletedTask));
     }
 
     /// <summary>Erasing needs every store.</summary>
@@ -64,6 +68,17 @@ internal sealed class Sweepers(Cluster cluster, ChosenRecords chosen) : ICluster
             {
                 cluster.World.Violate($"a sweep has got {failure}");
             }
+        }
+    }
+
+    private async Task EraseAsync(ClusterProcess process)
+    {
+        for (; !cluster.IsCalm; await cluster.World.SleepAsync(0.3 * cluster.Random.NextDouble()))
+        {
+            var deleted = chosen.Keys.Where(
+                key => chosen.FindChosen(key, cluster.World.Stamp()) is { Record.IsTombstone: true, IsErased: false });
+            await Task.WhenAll(deleted.ToList().Select(
+                key => process.Registers.Sweeper.EraseOneAsync(key, tombstone: null, default)));
         }
     }
 

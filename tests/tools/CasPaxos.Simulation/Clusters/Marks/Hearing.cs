@@ -1,4 +1,5 @@
 using CasPaxos.Acceptors;
+using CasPaxos.Partitions;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Simulation.Clients;
@@ -17,6 +18,7 @@ internal sealed class Hearing(ClientWorld world, Guid own, Configuration members
     private readonly List<OpeningMark> _known = [];
     private readonly HashSet<Guid> _answered = [own];
     private readonly HashSet<Guid> _told = [own];
+    private readonly Configuration _team = members.TeamOf(members.FindSlot(own) ?? -1);
     private bool _hasUnreadable;
 
     public Dictionary<Guid, ISlotWitness> Watch(Dictionary<Guid, ISlotWitness> witnesses) =>
@@ -37,19 +39,22 @@ internal sealed class Hearing(ClientWorld world, Guid own, Configuration members
             return "the answer of a witness could not be read";
         }
 
-        if (members.Halves.Any(half => VotesIn(half) < Math.Min(half.PrepareQuorum, half.AcceptQuorum)))
+        if (_team.Halves.Any(half => VotesIn(half) < Math.Min(half.PrepareQuorum, half.AcceptQuorum)))
         {
             return "too few witnesses have confirmed it";
         }
 
-        return disk.IsCopy && members.All.ToList().Exists(slot => !_told.Contains(members.Incarnations[slot]))
+        return disk.IsCopy && _team.All.ToList().Exists(slot => !_told.Contains(members.Incarnations[slot]))
             ? "it is a copy, and a member has not stored its first mark"
             : null;
 
         bool Lacks(OpeningMark mark) => !disk.Marks.Any(one => one.Opening == mark.Opening && one.Mark >= mark.Mark);
     }
 
-    private int VotesIn(Half half) => _answered.Sum(one => Math.Max(1, half.WeightOf(members.FindSlot(one) ?? -1)));
+    /// <summary>Another shard can refuse a store, but cannot confirm it (rule P12).</summary>
+    private int VotesIn(Half half) => _answered.Select(members.FindSlot)
+        .Where(slot => slot is null || _team.All.Contains(slot.Value))
+        .Sum(slot => Math.Max(1, half.WeightOf(slot ?? -1)));
 
     private async Task<IReadOnlyList<OpeningMark>> HearAsync(
         Guid witness, OpeningMark? mark, Task<IReadOnlyList<OpeningMark>> answer)

@@ -11,6 +11,9 @@ namespace CasPaxos.Simulation.Clusters;
 /// <param name="Body">Runs on the process of the command.</param>
 internal sealed record MemberCommand(string Text, Func<ClusterProcess, MembershipChanges, Task> Body)
 {
+    private static readonly string[] LostRaces =
+        ["under way", "somebody has changed its members", "cluster meanwhile", "while its leftovers were dropped"];
+
     public static MemberCommand Resume(int? rate = null) => new("resume", async (_, changes) =>
     {
         await changes.Commands.SetRateAsync(await changes.ReadAsync(default), rate, default);
@@ -46,19 +49,21 @@ internal sealed record MemberCommand(string Text, Func<ClusterProcess, Membershi
             }
         });
 
+    public static MembershipOptions DrawOptions(Cluster cluster, ClusterProcess command, bool asksSilos) => new()
+    {
+        PageSize = cluster.Random.Pick(1, 3, 1000),
+        Parallel = cluster.Random.Pick(1, 256),
+        TriesMax = cluster.IsCalm ? 5 : cluster.Random.Pick(1, 5),
+        RollCall = asksSilos ? new(static _ => { }) { Window = TimeSpan.FromSeconds(3) } : null,
+        FindNode = command.Opened.Members.FindNew,
+        DoSilosKnowWeightsAsync = static _ => Task.FromResult<bool?>(true),
+    };
+
     /// <summary>Runs it on an open process. An exception that no command expects is a violation.</summary>
     /// <returns>Why it has failed; null if it has not.</returns>
     public async Task<string?> RunAsync(Cluster cluster, ClusterProcess command, bool asksSilos)
     {
-        var options = new MembershipOptions
-        {
-            PageSize = cluster.Random.Pick(1, 3, 1000),
-            Parallel = cluster.Random.Pick(1, 256),
-            TriesMax = cluster.IsCalm ? 5 : cluster.Random.Pick(1, 5),
-            RollCall = asksSilos ? new(static _ => { }) { Window = TimeSpan.FromSeconds(3) } : null,
-            FindNode = command.Opened.Members.FindNew,
-            DoSilosKnowWeightsAsync = static _ => Task.FromResult<bool?>(true),
-        };
+        var options = DrawOptions(cluster, command, asksSilos);
         cluster.World.Note("fault", $"{command.Name} begins: {Text}.");
         try
         {
@@ -67,7 +72,7 @@ internal sealed record MemberCommand(string Text, Func<ClusterProcess, Membershi
             cluster.World.Note("note", $"{command.Name} ends: {Show(await changes.ReadAsync(default))}");
             return null;
         }
-        catch (Exception failure) when (IsExpected(failure))
+        catch (Exception failure) when (IsExpected(failure, cluster))
         {
             cluster.World.Note("note", $"{command.Name} fails. {failure.Message}");
             return failure.Message;
@@ -78,10 +83,10 @@ internal sealed record MemberCommand(string Text, Func<ClusterProcess, Membershi
         System.Text.Json.JsonSerializer.Serialize(ClusterMembers.Of(record).ToDocument());
 
     /// <summary>The library reports both a lost race and an alarm as an invalid operation.</summary>
-    private static bool IsExpected(Exception failure) =>
+    public static bool IsExpected(Exception failure, Cluster cluster) =>
         failure is MemberRefusedException or RegisterException or AcceptorUnavailableException or ClusterException
         or ArgumentException { ParamName: "slot" } // It has left since the operator has looked.
         || (failure is ArgumentException && failure.Message.Contains("same incarnation", StringComparison.Ordinal))
-        || (failure is InvalidOperationException && (failure.Message.Contains("under way", StringComparison.Ordinal)
-            || failure.Message.Contains("somebody has changed its members", StringComparison.Ordinal)));
+        || (failure is InvalidOperationException && (LostRaces.Any(failure.Message.Contains)
+            || (cluster.HasDamage && failure.Message.Contains("is damaged", StringComparison.Ordinal))));
 }

@@ -17,9 +17,13 @@ internal sealed class Operators(Cluster cluster, int count) : IClusterActor
     /// <summary>True if they only replace what is lost. More than one store may then be lost at a time.</summary>
     public bool OnlyRepair { get; init; }
 
+    /// <summary>True if they hurry and mostly replace members, and a further process joins in each change.</summary>
+    public bool AreBusy { get; init; }
+
     public override string ToString() => $"{count} operators";
 
-    public Task RunAsync() => Task.WhenAll(Enumerable.Range(0, count).Select(_ => OperateAsync()));
+    public Task RunAsync() => Task.WhenAll(Enumerable.Range(0, count).Select(_ => OperateAsync())
+        .Append(AreBusy ? cluster.KeepRunningAsync("resumer", ResumeAsync) : Task.CompletedTask));
 
     public async Task JudgeAsync()
     {
@@ -64,11 +68,22 @@ internal sealed class Operators(Cluster cluster, int count) : IClusterActor
     private static bool SurvivesAnyLoss(Half half) =>
         half.Slots.ToList().TrueForAll(slot => half.Votes - half.WeightOf(slot) >= half.ReadQuorum);
 
+    private async Task ResumeAsync(ClusterProcess process)
+    {
+        for (; !cluster.IsCalm; await cluster.World.SleepAsync(0.3 * _random.NextDouble()))
+        {
+            if (cluster.Newest.IsJoint)
+            {
+                await MemberCommand.Resume().RunAsync(cluster, process, asksSilos: false);
+            }
+        }
+    }
+
     private async Task OperateAsync()
     {
         while (!cluster.IsCalm)
         {
-            await cluster.World.SleepAsync(3 * _random.NextDouble());
+            await cluster.World.SleepAsync((AreBusy ? 0.5 : 3) * _random.NextDouble());
             var command = DrawCommand();
             var rival = _random.Chance(0.2) && DrawCommand() is { } other ? RunAsync(other) : Task.CompletedTask;
             while (command is not null
@@ -96,7 +111,7 @@ internal sealed class Operators(Cluster cluster, int count) : IClusterActor
         }
 
         var slot = _random.Pick<int>([.. now.All.ToList()]);
-        return OnlyRepair ? null : _random.Next(12) switch
+        return OnlyRepair ? null : _random.Next(AreBusy ? 24 : 12) switch
         {
             0 => MemberCommand.Readdress(slot, cluster.ServerOf(slot).OtherAddress),
             1 => MemberCommand.Of(NewChange(slot, now.Members[slot].Address), isRefill: true),

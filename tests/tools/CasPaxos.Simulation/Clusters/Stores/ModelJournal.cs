@@ -10,12 +10,12 @@ internal sealed record ModelJournal
     /// <summary>By the incarnations of the peers.</summary>
     public ImmutableDictionary<Guid, long> Positions { get; init; } = [];
 
+    public long End { get; private init; }
+
     /// <summary>The latest entry of each key, also if it was trimmed.</summary>
     private ImmutableDictionary<RegisterKey, Ballot> Latest { get; init; } = [];
 
     private ImmutableList<CopiedRow> Changes { get; init; } = [];
-
-    private long End { get; init; }
 
     /// <summary>Names a key if its ballot has changed. A promise alone is no change.</summary>
     /// <param name="key">The register.</param>

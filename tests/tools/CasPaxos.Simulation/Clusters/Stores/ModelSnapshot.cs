@@ -12,11 +12,19 @@ internal sealed class ModelSnapshot(StoreEngine engine, long epoch) : IStoreSnap
 {
     private readonly Hold _hold = new(epoch);
     private readonly SortedDictionary<RegisterKey, AcceptorRow?> _saved = [];
-    private StoreDisk? _held;
 
     public bool StopsChanges => _hold.StopsChanges;
 
-    private ModelServer Server => engine.Server;
+    public ModelServer Server => engine.Server;
+
+    /// <summary>The disk during the hold; null before it.</summary>
+    public StoreDisk? Held { get; private set; }
+
+    /// <summary>The stamp at which the hold began.</summary>
+    public long HeldAt { get; private set; }
+
+    /// <summary>The stamp at which it ended.</summary>
+    public long WentOnAt { get; set; } = long.MaxValue;
 
     public static IStoreSnapshot Open(StoreEngine engine, long epoch)
     {
@@ -26,6 +34,8 @@ internal sealed class ModelSnapshot(StoreEngine engine, long epoch) : IStoreSnap
             : snapshot;
     }
 
+    public bool StoodStillAt(long stamp) => HeldAt <= stamp && stamp < WentOnAt;
+
     public Task HoldAsync(TimeSpan limit)
     {
         if (_hold.Begin(Server.Disk.State) is { } refusal)
@@ -33,7 +43,7 @@ internal sealed class ModelSnapshot(StoreEngine engine, long epoch) : IStoreSnap
             throw Server.Refusal(refusal);
         }
 
-        _held = Server.Disk;
+        (Held, HeldAt) = (Server.Disk, engine.World.Stamp());
         _saved.Clear();
         Server.RowChanged += Save;
         engine.StandStill(this);
@@ -82,10 +92,16 @@ internal sealed class ModelSnapshot(StoreEngine engine, long epoch) : IStoreSnap
 
     private void Save(RegisterKey key)
     {
-        var before = _held!.Rows.GetValueOrDefault(key);
-        if (Hold.MustSave(before, Server.Disk.Rows.GetValueOrDefault(key)))
+        var (before, after) = (Held!.Rows.GetValueOrDefault(key), Server.Disk.Rows.GetValueOrDefault(key));
+        if (Hold.MustSave(before, after))
         {
             _saved.TryAdd(key, before);
+        }
+
+        // A cut would show the loss only if the other snapshots had older rows.
+        if (_hold.IsKept && before is { Accepted.IsZero: false } && after is null && !_saved.ContainsKey(key))
+        {
+            engine.World.Violate($"a snapshot of {Server.Name} loses its row of {key}", key.Text);
         }
     }
 }

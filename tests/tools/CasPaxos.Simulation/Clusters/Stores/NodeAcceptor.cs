@@ -71,12 +71,8 @@ internal class NodeJournal(NodeAcceptor node) : IJournaledStore
         int Install() => rows.Count(row => node.Engine.Install(epoch, ticket, row));
     }
 
-    public Task WritePositionAsync(Guid peer, long position, CancellationToken cancellationToken) => node.UseAsync(
-        "Position",
-        writes: false,
-        () => node.Server.Disk =
-            Disk with { Journal = Disk.Journal with { Positions = Disk.Journal.Positions.SetItem(peer, position) } },
-        cancellationToken);
+    public Task WritePositionAsync(Guid peer, long position, CancellationToken cancellationToken) =>
+        node.UseAsync("Position", writes: false, () => node.Engine.WritePosition(peer, position), cancellationToken);
 
     /// <summary>The model has no files, so it answers as a node of a release without purges does.</summary>
     public Task<PurgeState> PurgeAsync(PurgeState? earlier, CancellationToken cancellationToken) =>

@@ -21,6 +21,8 @@ internal sealed class StoreEngine
     private readonly int _journalMax;
     private readonly int _pageRowsMax;
     private (Guid? Incarnation, Installs Installs, SnapshotSet Snapshots)? _opening;
+    private PromiseMemory? _promises;
+    private bool _hasLargeTable;
 
     public StoreEngine(ClientWorld world, ModelServer server)
     {
@@ -28,11 +30,18 @@ internal sealed class StoreEngine
         (_journalMax, _pageRowsMax) = (world.Random.Pick(4, 20, 1000), world.Random.Pick(3, 10, 1000));
         server.RowChanged += OnRowChanged;
         server.Crashed += Close;
+        server.Crashed += () => _promises = null;
         server.Defer = Defer;
     }
 
     /// <summary>Raised before a row is installed, with the row that takes its place.</summary>
     public event Action<RegisterKey, AcceptorRow>? Installing;
+
+    /// <summary>Raised when a row to install arrives, before the store decides about it.</summary>
+    public event Action<RegisterKey>? Offered;
+
+    /// <summary>Raised before it stores its position in the journal of a peer.</summary>
+    public event Action<Guid, long>? Positioning;
 
     public ClientWorld World { get; }
 
@@ -44,6 +53,9 @@ internal sealed class StoreEngine
     public long FreeBytes { get; set; } = 100L << 30;
 
     public SnapshotSet Snapshots => Opening.Snapshots;
+
+    /// <summary>All snapshots for which it has stood still.</summary>
+    public List<ModelSnapshot> Holds { get; } = [];
 
     /// <summary>A store that was refilled is opened again.</summary>
     private (Guid? Incarnation, Installs Installs, SnapshotSet Snapshots) Opening
@@ -68,13 +80,40 @@ internal sealed class StoreEngine
     /// <summary>A real store ends a page early if its values are large, or its disk is slow.</summary>
     public int DrawPageRows() => World.Random.Between(1, _pageRowsMax);
 
-    public ScanPage Scan(ScanRequest request)
+    public ScanPage Scan(ScanRequest request) =>
+        Server.Disk.Scan(request with { Limit = Math.Min(request.Limit, DrawPageRows()) });
+
+    /// <summary>Decides by the shipped <see cref="PromiseMemory"/>, which a crash empties.</summary>
+    /// <remarks>
+    /// Registers that share a cell refuse each other's ballots, so repairs would need many tries. A tiny table counts
+    /// as a fault, and ends with the others.
+    /// </remarks>
+    public Decision DecideInMemory(RegisterKey key, AcceptorState state, AcceptorRequest request, bool isCalm)
     {
-        var page = Server.Disk.Scan(request with { Limit = Math.Min(request.Limit, DrawPageRows()) });
-        var ceiling = Server.Disk.Rows.Values.Select(static row => row.Promised).Append(page.Floors.Ballot).Max();
-        return Server.HasCeiling && request.IsOfChange
-            ? page with { Floors = page.Floors with { Ballot = ceiling } }
-            : page;
+        if (_promises is null || isCalm != _hasLargeTable)
+        {
+            var (random, ceiling) = (World.Random, Server.Disk.Ceiling);
+            var cells = isCalm ? 1 << 14 : random.Pick(1, 64);
+            (_promises, _hasLargeTable) =
+                (new(ceiling, cells, exemptBytes: random.Pick(0, 10_000), random.Pick(3_000, 1_000_000)), isCalm);
+        }
+
+        var decision = _promises.Decide(key, state, request, Ballot.CounterAt(_clock.GetUtcNow()));
+        _promises.Commit();
+        if (_promises.Ceiling != Server.Disk.Ceiling)
+        {
+            Server.Disk = Server.Disk with { Ceiling = _promises.Ceiling };
+        }
+
+        return decision;
+    }
+
+    public StoreDisk WritePosition(Guid peer, long position)
+    {
+        Positioning?.Invoke(peer, position);
+        var journal = Server.Disk.Journal;
+        journal = journal with { Positions = journal.Positions.SetItem(peer, position) };
+        return Server.Disk = Server.Disk with { Journal = journal };
     }
 
     public InstallTicket BeginInstall() => Opening.Installs.Begin();
@@ -82,6 +121,7 @@ internal sealed class StoreEngine
     /// <returns>False if the shipped rules refuse the row.</returns>
     public bool Install(long epoch, InstallTicket ticket, CopiedRow copy)
     {
+        Offered?.Invoke(copy.Key);
         var state = Server.Disk.State.Of(row: null).For(copy.Key, Server.Disk.Rows.GetValueOrDefault(copy.Key));
         if (Opening.Installs.Decide(state, epoch, ticket, copy) is not { } row)
         {
@@ -94,12 +134,21 @@ internal sealed class StoreEngine
         return true;
     }
 
-    public void StandStill(ModelSnapshot snapshot) => _holding.Add(snapshot);
+    public void StandStill(ModelSnapshot snapshot)
+    {
+        _holding.Add(snapshot);
+        Holds.Add(snapshot);
+    }
 
     /// <summary>Lets the waiting requests run, if no hold is left.</summary>
     public void GoOn()
     {
-        _holding.RemoveAll(static snapshot => !snapshot.StopsChanges);
+        foreach (var ended in _holding.FindAll(static snapshot => !snapshot.StopsChanges))
+        {
+            ended.WentOnAt = World.Stamp();
+            _holding.Remove(ended);
+        }
+
         if (_holding.Count == 0)
         {
             _waiting.ForEach(static again => again());

@@ -19,11 +19,19 @@ internal sealed class StoreEngines
     /// <inheritdoc cref="StoreEngine.LateShare"/>
     public double LateShare { get; init; }
 
+    /// <summary>True if nodes keep their promises in memory, below a durable ceiling, as SQLite does.</summary>
+    public bool PromisesInMemory { get; init; }
+
     public StoreEngine Of(ModelServer server)
     {
         if (!_engines.TryGetValue(server, out var engine))
         {
             _engines.Add(server, engine = new(_cluster.World, server) { LateShare = LateShare });
+            if (PromisesInMemory && server.IsNode)
+            {
+                server.Rule = (key, state, request) => engine.DecideInMemory(key, state, request, _cluster.IsCalm);
+            }
+
             Added?.Invoke(engine);
         }
 
