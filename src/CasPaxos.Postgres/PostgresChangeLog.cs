@@ -60,8 +60,7 @@ internal sealed class PostgresChangeLog(PostgresAcceptor acceptor) : IChangeTabl
         catch (PostgresException busy)
             when (busy.SqlState is PostgresErrorCodes.LockNotAvailable or PostgresErrorCodes.DeadlockDetected)
         {
-            throw new ClusterException(
-                $"{place}: a backup or another long transaction uses its tables. Repeat the command after it.");
+            throw new ClusterException($"{place}: {IChangeLogStore.InUse}", mayPass: true);
         }
         catch (PostgresException used) when (used.SqlState == PostgresErrorCodes.DependentObjectsStillExist)
         {

@@ -71,12 +71,15 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
             await DropAsync(session.Sql);
             await (isWanted ? CreateAsync(session.Sql) : Task.CompletedTask);
         }
-        catch (DbException failure) when (AdoNetDriver.NumberOf(failure) is LockTimeout or NeedsSuper)
+        catch (DbException failure) when (AdoNetDriver.NumberOf(failure) is LockTimeout)
         {
-            throw new ClusterException(AdoNetDriver.NumberOf(failure) == LockTimeout
-                ? $"{place}: a backup or another long transaction uses its tables. Repeat the command after it."
-                : $"{place}: {PostgresFailures.Causes(failure)}. With a binary log, triggers need a login with the " +
-                    "right SUPER, or: SET GLOBAL log_bin_trust_function_creators = 1.");
+            throw new ClusterException($"{place}: {IChangeLogStore.InUse}", mayPass: true);
+        }
+        catch (DbException failure) when (AdoNetDriver.NumberOf(failure) is NeedsSuper)
+        {
+            throw new ClusterException(
+                $"{place}: {PostgresFailures.Causes(failure)}. With a binary log, triggers need a login with the " +
+                "right SUPER, or: SET GLOBAL log_bin_trust_function_creators = 1.");
         }
     }
 
@@ -86,7 +89,7 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
             List<string[]> rows;
             try
             {
-                rows = (await session.Sql.QueryAsync(Look)).Find(static result => result.Count > 0) ?? [];
+                rows = (await RollBackAsync(session.Sql, Look)).Find(static result => result.Count > 0) ?? [];
             }
             catch (DbException failure) when (AdoNetDriver.NumberOf(failure) is TableMissing or TableDenied or NoColumn)
             {
@@ -106,7 +109,7 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
         cancellationToken);
 
     public Task FenceAsync(CancellationToken cancellationToken) =>
-        acceptor.UseSessionAsync(static (session, _) => session.Sql.ExecuteAsync(Fence), cancellationToken);
+        acceptor.UseSessionAsync(static (session, _) => RollBackAsync(session.Sql, Fence), cancellationToken);
 
     public Task<List<LoggedChange>> ReadAsync(long first, long last, int limit, CancellationToken cancellationToken) =>
         acceptor.UseSessionAsync(
@@ -122,6 +125,22 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
                 return entries;
             },
             cancellationToken);
+
+    /// <summary>Runs statements in one command, and rolls them back.</summary>
+    /// <remarks>A binary log in the format MIXED records each committed update, even one that changes no row.</remarks>
+    private static async Task<List<List<string[]>>> RollBackAsync(SqlConnectionUse sql, string statements)
+    {
+        try
+        {
+            return await sql.QueryAsync($"START TRANSACTION; {statements}; ROLLBACK");
+        }
+        catch (DbException failure) when (AdoNetDriver.NumberOf(failure) is
+            TableMissing or TableDenied or NoColumn or DefinerMissing or LockTimeout)
+        {
+            await sql.ExecuteAsync("ROLLBACK"); // The connection stays in use.
+            throw;
+        }
+    }
 
     /// <remarks>The triggers go first, because writes would fail without the table.</remarks>
     private static async Task DropAsync(SqlConnectionUse sql)

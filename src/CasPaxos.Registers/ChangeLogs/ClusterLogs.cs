@@ -8,9 +8,12 @@ namespace CasPaxos.Registers.ChangeLogs;
 /// <summary>A database whose owner can add a change log. Silos never do, because they run no DDL.</summary>
 internal interface IChangeLogStore
 {
+    const string InUse = "a backup or another long transaction uses its tables. Repeat the command after it.";
+
     /// <summary>Removes the log, or what is left of it. Then creates an empty one, if it is wanted.</summary>
     /// <exception cref="AcceptorUnavailableException">It may be done in part. A repetition completes it.</exception>
     /// <exception cref="ClusterException">The database holds another replica, or cannot have a log.</exception>
+    /// <remarks>If the tables are in use, it gives up soon, with a refusal that may pass.</remarks>
     Task ResetChangeLogAsync(Guid incarnation, bool isWanted, CancellationToken cancellationToken);
 }
 
@@ -48,6 +51,12 @@ internal sealed class ClusterLogs(RegisterClient registers, TimeSpan patience)
 
     /// <summary>The comment on a log's table or schema. Only a log that has it is dropped.</summary>
     public static readonly string Label = $"CASPaxos change log, format {Format}";
+
+    /// <summary>Each restore point of a continuous backup uses the tables for a moment.</summary>
+    private const int AttemptsMax = 10;
+
+    /// <summary>Writes wait behind each attempt, and catch up in this time.</summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(700);
 
     /// <summary>True if a replica is in a database that can have a log.</summary>
     public static bool ArePossible(RegisterClient registers) => registers.Configuration is var now
@@ -127,15 +136,32 @@ internal sealed class ClusterLogs(RegisterClient registers, TimeSpan patience)
 
         try
         {
-            await store.ResetChangeLogAsync(configuration.Incarnations[slot], isWanted, stop);
+            await ResetAsync(store, configuration.Incarnations[slot], isWanted, stop);
         }
         catch (Exception failure) when (failure is AcceptorUnavailableException or ClusterException)
         {
-            return await ReadAsync(configuration, slot, stop) with { Problem = failure.Message };
+            var problem = SlotFacts.Rename(failure.Message, $"Replica {slot}"); // A new store knows no number.
+            return await ReadAsync(configuration, slot, stop) with { Problem = problem };
         }
 
         return isWanted
             ? await ReadAsync(configuration, slot, stop)
             : new(slot, found.Address, ChangeLogState.Off);
+    }
+
+    private async Task ResetAsync(NewMember store, Guid incarnation, bool isWanted, CancellationToken stop)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            try
+            {
+                await store.ResetChangeLogAsync(incarnation, isWanted, stop);
+                return;
+            }
+            catch (ClusterException busy) when (busy.MayPass && attempt < AttemptsMax)
+            {
+                await Task.Delay(Pause, registers.Time, stop);
+            }
+        }
     }
 }

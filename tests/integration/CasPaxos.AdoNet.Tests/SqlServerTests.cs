@@ -1,5 +1,10 @@
 using System.Text;
 using CasPaxos.Orleans.Direct.AdoNet;
+using CasPaxos.Registers;
+using CasPaxos.Registers.ChangeLogs;
+using CasPaxos.Registers.Membership;
+using CasPaxos.Registers.Slots;
+using CasPaxos.Testing;
 using Microsoft.SqlServer.TransactSql.ScriptDom;
 
 namespace CasPaxos.AdoNet.Tests;
@@ -31,6 +36,25 @@ public sealed class SqlServerTests
 
         Assert.Empty(errors.Select(static error => $"{error.Line}: {error.Message}"));
         Assert.NotEmpty(Assert.Single(script.Batches).Statements);
+    }
+
+    [Theory]
+    [InlineData("Invariant=Microsoft.Data.SqlClient;Server=127.0.0.1,{0};Database=app", false)]
+    [InlineData("Invariant=MySqlConnector;Server=127.0.0.1;Port={0};Database=app", true)]
+    public async Task The_change_log_is_refused_before_a_server_is_asked(string database, bool isPossible)
+    {
+        await using var scope = new TestScope();
+        var store = Replicas.StoresOf(database.Replace("{0}", $"{scope.NextPort()}", StringComparison.Ordinal))[0];
+        var members = Configuration.Majority(Guid.NewGuid(), 1, [Guid.NewGuid()]);
+        var servers = new SlotServers(sharingAllowed: false);
+        var acceptor = scope.AddClient(store.Open(members, 0, servers).Acceptor);
+        var registers = new RegisterClient(members, [acceptor]);
+
+        var logs = await new ClusterLogs(registers, TimeSpan.FromMinutes(1))
+            .SetAsync(isWanted: true, _ => new NewMember(store, servers), default);
+
+        Assert.Equal(isPossible, ClusterLogs.ArePossible(registers));
+        Assert.Equal(isPossible ? ChangeLogState.Unknown : ChangeLogState.Unsupported, Assert.Single(logs).State);
     }
 
     [Fact]

@@ -22,6 +22,7 @@ public sealed class MariaDbServer : LoggedProcess, ITestServer
     private readonly TestScope _scope;
     private readonly string _password;
     private int _serverId = 100;
+    private long _readyAt;
 
     private MariaDbServer(TestScope scope, int port, string password, bool isMySql, string[] settings)
         : base(
@@ -115,6 +116,9 @@ public sealed class MariaDbServer : LoggedProcess, ITestServer
     public async Task RestartAsync()
     {
         await KillAsync();
+
+        // A replica tells two starts of its server apart by their second.
+        await Eventually.HoldsAsync(() => Task.FromResult(DateTimeOffset.UtcNow.ToUnixTimeSeconds() != _readyAt));
         Start();
         var deadline = DateTime.UtcNow.AddSeconds(120);
         while (true)
@@ -122,6 +126,7 @@ public sealed class MariaDbServer : LoggedProcess, ITestServer
             try
             {
                 await ExecuteAsync("DO 0");
+                _readyAt = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
                 return;
             }
             catch (MySqlException) when (DateTime.UtcNow < deadline && Id is not null)

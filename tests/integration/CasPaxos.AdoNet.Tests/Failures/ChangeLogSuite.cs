@@ -312,6 +312,25 @@ public abstract class ChangeLogSuite(FailingServers servers) : FailureSuite(serv
         await BeginsAgainAsync(start);
     }
 
+    [SkippableFact]
+    public async Task A_table_of_changes_that_was_loaded_from_a_dump_does_not_answer_although_its_ids_return()
+    {
+        await StartAsync();
+        await Admin.QueryAsync($"CREATE TABLE dumped AS SELECT * FROM {Table}", Database);
+        await AcceptManyAsync("lost", count: 2);
+        var position = (await ReadAsync(null)).Next;
+
+        var load = IsPostgres
+            ? $"TRUNCATE {Table}; INSERT INTO {Table} OVERRIDING SYSTEM VALUE SELECT * FROM dumped; " +
+                $"SELECT setval(pg_get_serial_sequence('{Table}', 'id'), max(id)) FROM dumped"
+            : $"DO SLEEP(0.02); DROP TABLE {Table}; {ScriptOf("sql/change-log")[0]}; " +
+                $"INSERT INTO {Table} SELECT * FROM dumped; {ScriptOf("sql/change-log")[^2]}";
+        await Admin.QueryAsync(load, Database);
+        await AcceptManyAsync("k", count: 5);
+
+        await BeginsAgainAsync(position);
+    }
+
     private static CopiedRow Row(string key, Ballot accepted) => new(new(key), accepted);
 
     private static List<string> KeysOf(JournalPage page) => [.. page.Changes!.Select(static row => row.Key.Text)];

@@ -1,4 +1,5 @@
 using CasPaxos.Acceptors;
+using CasPaxos.Registers.ChangeLogs;
 using CasPaxos.Testing;
 using CasPaxos.Testing.Acceptors;
 using static CasPaxos.Testing.Acceptors.AcceptorCalls;
@@ -42,6 +43,37 @@ public sealed class ReplicationTests
         }
 
         Assert.DoesNotContain("unsafe", primary.ReadLog(), StringComparison.OrdinalIgnoreCase);
+    }
+
+    [SkippableTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Readers_of_the_change_log_write_nothing_into_a_binary_log_of_statements(bool isMySql)
+    {
+        var missing = isMySql ? MariaDbServer.MySqlSkipReason : MariaDbServer.SkipReason;
+        Skip.If(missing is not null, missing);
+        await using var scope = new TestScope();
+        string[] settings = ["--log-bin=binary", "--sync-binlog=1", "--binlog-format=MIXED"];
+        var server = scope.AddServer(
+            await (isMySql ? MariaDbServer.StartMySqlAsync(settings) : MariaDbServer.StartAsync(settings)));
+        var database = await server.CreateReplicaAsync("shop");
+        await Replicas.InitializeAsync(database);
+        using var cluster = await scope.OpenAsync(database);
+        await ((IChangeLogStore)Replicas.StoresOf(database)[0])
+            .ResetChangeLogAsync(cluster.Slots[0].Incarnation, isWanted: true, default);
+        var log = DatabaseSnapshots.LogOf(cluster.Slots[0].Acceptor)!;
+        var before = CountBytes();
+
+        for (var i = 0; i < 200; i++)
+        {
+            var start = await log.ReadChangesAsync(epoch: 1, position: null, default);
+            Assert.Equal([], (await log.ReadChangesAsync(epoch: 1, start.Next, default)).Changes);
+        }
+
+        // The replica's opening writes a few statements. Each has more than 100 bytes.
+        Assert.InRange(CountBytes() - before, 0, 200 * 100);
+
+        long CountBytes() => new DirectoryInfo(server.DataFolder).GetFiles("binary.0*").Sum(static file => file.Length);
     }
 
     private static async Task ConnectAsync(MariaDbServer primary, MariaDbServer standby)

@@ -50,3 +50,6 @@ SET NEW.ballot = (
      WHERE event_object_schema = DATABASE() AND event_object_table IN ('caspaxos_register', 'caspaxos_change')
        AND trigger_name IN (
            'caspaxos_change_insert', 'caspaxos_change_update', 'caspaxos_change_delete', 'caspaxos_change_check'))//
+
+-- Readers roll their update back, so this one stores the description.
+UPDATE caspaxos_change SET ballot = '' WHERE id = 1//
