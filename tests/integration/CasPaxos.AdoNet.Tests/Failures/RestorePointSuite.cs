@@ -50,6 +50,22 @@ public abstract class RestorePointSuite(FailingServers servers) : FailureSuite(s
     }
 
     [SkippableFact]
+    public async Task The_logs_are_switched_although_a_transaction_outlasts_the_first_attempt()
+    {
+        await (await StartAsync()).DisposeAsync();
+        Task<List<ReplicaLog>> switching;
+
+        await using (await Admin.LockAsync(Database, "a"))
+        {
+            switching = new ClusterLogs(_registers, TimeSpan.FromMinutes(1))
+                .SetAsync(isWanted: false, _cluster.Members.FindNew, default);
+            await Task.WhenAny(switching, Task.Delay(TimeSpan.FromSeconds(2)));
+        }
+
+        Assert.All(await switching, log => Assert.Equal((ChangeLogState.Off, null), (log.State, log.Problem)));
+    }
+
+    [SkippableFact]
     public async Task One_log_of_three_causes_no_further_bases()
     {
         await using var keeper = await StartAsync();
@@ -63,6 +79,26 @@ public abstract class RestorePointSuite(FailingServers servers) : FailureSuite(s
 
         Assert.True(keeper.State.OnlyBases);
         Assert.DoesNotContain(_warnings, static text => text.Contains("Too few replicas"));
+    }
+
+    [SkippableFact]
+    public async Task With_two_logs_of_three_an_outage_of_one_causes_one_base_and_increments_return_with_it()
+    {
+        await using var keeper = await StartAsync();
+        await ((IChangeLogStore)Replicas.StoresOf(Databases[2])[0])
+            .ResetChangeLogAsync(_cluster.Configuration.Incarnations[2], isWanted: false, default);
+        await StepAsync(keeper);
+        var before = keeper.State.BaseAt;
+
+        await Admin.Server.KillAsync();
+        await Eventually.HoldsAsync(async () => await TryStepAsync(keeper) && keeper.State.BaseAt != before);
+        await Eventually.HoldsAsync(() => TryStepAsync(keeper));
+
+        Assert.Equal((true, null), (keeper.State.OnlyBases, keeper.Base));
+        Assert.Contains(_warnings, static text => text.Contains("restore points follow BackupInterval"));
+        await PutAsync("meanwhile", "v");
+        await Admin.Server.RestartAsync();
+        Assert.Equal(_acknowledged, await RestoreAsync(await StepAsync(keeper)));
     }
 
     [SkippableFact]
