@@ -11,6 +11,8 @@ internal static class ExportCommand
 {
     private const string FromVariable = "CASPAXOS_SALVAGE_FROM";
 
+    private static readonly TimeSpan StatusPatience = TimeSpan.FromSeconds(5);
+
     private static readonly Argument<string> Target = new("FILE")
     {
         Description = "The new file of JSON lines. It is packed if its name ends with .gz. With -, the lines go to " +
@@ -98,8 +100,33 @@ internal static class ExportCommand
         {
             MayBeResumed = output is null,
         };
-        return await WriteAsync(
-            context, output, header, (writer, earlier) => backup.WriteAsync(writer, header, earlier, context.Token));
+        return await WriteAsync(context, output, header, async (writer, earlier) =>
+        {
+            var written = await backup.WriteAsync(writer, header, earlier, context.Token);
+            await NameMissingAsync(context, service, written);
+            return written;
+        });
+    }
+
+    /// <summary>A backup needs only a quorum, but its operator should know that the next loss would stop it.</summary>
+    private static async Task NameMissingAsync(CommandContext context, DirectService service, ExportHeader file)
+    {
+        var members = service.Client.Configuration;
+        var slots = service.Admin.Open(members);
+        var unread = members.All.ToList().Except(CutId.Parse(file.Cut ?? "")?.Snapshots.Keys ?? []);
+        foreach (var warning in (await Task.WhenAll(unread.Select(DescribeAsync))).OfType<string>())
+        {
+            context.Printer.Note(warning);
+        }
+
+        async Task<string?> DescribeAsync(int slot)
+        {
+            // The file is not in its place yet, so a replica that hangs gets little time.
+            var status = slots[slot]?.StatusAsync(context.Token);
+            await Task.WhenAny(status ?? Task.CompletedTask, Task.Delay(StatusPatience, context.Token));
+            var problem = status is { IsCompletedSuccessfully: true } ? (await status).Problem : "It does not answer.";
+            return problem is null ? null : $"Warning: the backup was made without replica {slot}. {problem}";
+        }
     }
 
     private static async Task<int> SalvageAsync(CommandContext context)

@@ -67,7 +67,6 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
         var options = FileImport.NewOptions() with
         {
             Overwrite = true,
-            Insists = true,
             MayReplace = _transactions.Present.MayReplaceAsync,
             Request = request,
             LeavesUnfinished = true, // The deletions follow.

@@ -19,11 +19,8 @@ internal sealed record ImportOptions(string By, IReadOnlyList<string> LeftOut)
     /// <summary>Only keys above this one are imported; null for all.</summary>
     public RegisterKey? After { get; init; }
 
-    /// <summary>True to replace other values. Otherwise they stay, and are reported as conflicts.</summary>
+    /// <summary>True to replace other values, even while somebody changes them. Otherwise they are conflicts.</summary>
     public bool Overwrite { get; init; }
-
-    /// <summary>True to overwrite a register even while somebody changes it.</summary>
-    public bool Insists { get; init; }
 
     /// <summary>Says in the history of the cluster what the import is for; null for nothing.</summary>
     public string? Purpose { get; init; }

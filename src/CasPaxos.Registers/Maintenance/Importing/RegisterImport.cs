@@ -22,8 +22,8 @@ internal readonly record struct ImportedRegister(
 internal sealed class RegisterImport(
     IRegisterClient registers, ImportOptions options, bool isOwn, ILogSurvey? logs, Func<Guid> newId)
 {
-    /// <summary>The queue of a stream changes all the time, so one lost race says little.</summary>
-    private const int LogTriesMax = 32;
+    /// <summary>A register in use may change between a read and a write, so one lost race says little.</summary>
+    private const int TriesMax = 32;
 
     /// <summary>A repeated import must recognise its own logs, whose ids differ from those in the file.</summary>
     public static bool IsSame(ReadOnlyMemory<byte> present, ReadOnlyMemory<byte> value, ILogSurvey? logs) =>
@@ -45,9 +45,9 @@ internal sealed class RegisterImport(
             return (ImportResult.Created, created - 1, created);
         }
 
-        // Readers and sweeps change the register of an expiring state too.
-        var insists = options.Insists || (value is { } root && (RootImport.IsLog(root) || RootImport.IsMarked(root)));
-        for (var tries = insists ? LogTriesMax : 1; ; tries--)
+        // The queue of a stream changes all the time. Readers and sweeps change the register of an expiring state too.
+        var insists = options.Overwrite || (value is { } root && (RootImport.IsLog(root) || RootImport.IsMarked(root)));
+        for (var tries = insists ? TriesMax : 1; ; tries--)
         {
             var found = (await TryAsync(new Change.Read()))!;
             var (version, isRemoved) =

@@ -158,7 +158,7 @@ internal sealed class TransferRun
         using var file = new MemoryStream();
         await new ExportContent(header, lines).WriteAsync(file, new Pace(_client.Time), default);
         var prefix = _targets.Length > 1 ? "grains/bank/account/" : TransferWorld.KeyOf('a').Text;
-        var options = new ImportOptions("a test", []) { Prefix = prefix, Overwrite = true, Insists = true };
+        var options = new ImportOptions("a test", []) { Prefix = prefix, Overwrite = true };
         string? warning;
         try
         {

@@ -139,7 +139,7 @@ internal sealed class UndoRun
         await new ExportContent(header, lines).WriteAsync(past, pace, default);
         var survey = new ExportSurvey(past, wants: null, new LogSurvey(), default);
         var undo = new Undo(_client, plan, past, survey, DeactivateAsync);
-        var options = new ImportOptions("a test", []) { Overwrite = true, Insists = true };
+        var options = new ImportOptions("a test", []) { Overwrite = true };
         var import = new RegisterImport(_client, options, isOwn: true, survey.Logs, _random.NextGuid);
         await undo.PlanAsync(applies: true, default);
         if (plan.Owner is null && _counts.Repeats > 0)
