@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Data.Common;
 using CasPaxos.Orleans.Direct.AdoNet;
 using CasPaxos.Orleans.Storage;
-using CasPaxos.Postgres;
 using Npgsql;
 
 namespace CasPaxos.Client;
@@ -66,7 +65,7 @@ internal static class ConfirmMoveCommand
             throw new CommandFailedException(
                 ExitCodes.Failed,
                 $"{(isOpen ? "The table OrleansStorage cannot be changed" : "The database cannot be used")}. " +
-                $"Check {Database.Name}, and repeat the command. {PostgresFailures.Causes(failure)}.");
+                $"Check {Database.Name}, and repeat the command. {AdoNetFailures.Causes(failure)}.");
         }
     }
 

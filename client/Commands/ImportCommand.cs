@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Data.Common;
 using CasPaxos.Changes;
-using CasPaxos.Postgres;
+using CasPaxos.Orleans.Direct.AdoNet;
 
 namespace CasPaxos.Client;
 
@@ -166,7 +166,7 @@ internal static class ImportCommand
     {
         _ when interrupted => (ExitCodes.Interrupted, "Interrupted. Run it again to continue."),
         AdminException known => (ExitCodes.Of(known.Failure), $"{known.Message} Run it again to continue."),
-        DbException => (ExitCodes.Failed, $"The states cannot be read: {PostgresFailures.Causes(failure)}."),
+        DbException => (ExitCodes.Failed, $"The states cannot be read: {AdoNetFailures.Causes(failure)}."),
         _ => CommandRunner.Explain(failure, interrupted),
     };
 

@@ -12,16 +12,19 @@ namespace CasPaxos.Postgres;
 internal sealed class ConnectionLoans(Func<Exception, bool> isCrowded)
 {
     /// <summary>How long a refusal limits the pool, and how long a returned connection shows that it had one.</summary>
-    private const long MemoryMilliseconds = 2000;
+    private static readonly TimeSpan Memory = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
     private readonly Lock _gate = new();
+    private readonly long _start = RunningTime.OfProcess.GetTimestamp();
     private TaskCompletionSource? _waiters;
     private int _users; // Those who have a connection, or are taking one.
     private int _limit;
-    private long _limitedUntil;
-    private long _servedUntil;
+    private TimeSpan _limitedUntil;
+    private TimeSpan _servedUntil;
+
+    private TimeSpan Now => RunningTime.OfProcess.GetElapsedTime(_start);
 
     /// <summary>Takes a connection. Call <see cref="Returned"/> once for it.</summary>
     /// <param name="takeAsync">Takes an idle connection, or opens one.</param>
@@ -30,9 +33,9 @@ internal sealed class ConnectionLoans(Func<Exception, bool> isCrowded)
     public async ValueTask<T> TakeAsync<T>(
         Func<CancellationToken, ValueTask<T>> takeAsync, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        for (var began = RunningTime.OfProcess.GetTimestamp(); ;)
+        for (var began = Now; ;)
         {
-            var isLate = RunningTime.OfProcess.GetElapsedTime(began) >= timeout;
+            var isLate = Now - began >= timeout;
             if (Enter(ignoresLimit: isLate) is { } returned)
             {
                 await returned.WaitAsync(Pause, cancellationToken)
@@ -62,7 +65,7 @@ internal sealed class ConnectionLoans(Func<Exception, bool> isCrowded)
     {
         lock (_gate)
         {
-            (_users, _servedUntil) = (_users - 1, Environment.TickCount64 + MemoryMilliseconds);
+            (_users, _servedUntil) = (_users - 1, Now + Memory);
             _waiters?.SetResult();
             _waiters = null;
         }
@@ -73,7 +76,7 @@ internal sealed class ConnectionLoans(Func<Exception, bool> isCrowded)
     {
         lock (_gate)
         {
-            if (!ignoresLimit && _users >= _limit && Environment.TickCount64 < _limitedUntil)
+            if (!ignoresLimit && _users >= _limit && Now < _limitedUntil)
             {
                 return (_waiters ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
             }
@@ -89,10 +92,10 @@ internal sealed class ConnectionLoans(Func<Exception, bool> isCrowded)
         lock (_gate)
         {
             _users--;
-            var now = Environment.TickCount64;
+            var now = Now;
             if (isRefused)
             {
-                (_limit, _limitedUntil) = (Math.Max(1, _users), now + MemoryMilliseconds);
+                (_limit, _limitedUntil) = (Math.Max(1, _users), now + Memory);
             }
 
             return isRefused && (_users > 0 || now < _servedUntil);

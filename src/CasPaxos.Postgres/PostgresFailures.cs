@@ -96,7 +96,9 @@ internal static class PostgresFailures
     /// The messages of a failure and of its causes, each once. Npgsql's own message says only that it could not
     /// connect, and neither it nor the causes quote a password.
     /// </summary>
-    public static string Causes(Exception failure)
+    /// <param name="failure">What was thrown.</param>
+    /// <param name="authorityKeyword">How the driver's connection string names a trusted certificate.</param>
+    public static string Causes(Exception failure, string authorityKeyword = "Root Certificate")
     {
         List<string> messages = [];
         for (var each = failure; each is not null; each = each.InnerException)
@@ -116,21 +118,13 @@ internal static class PostgresFailures
             AuthenticationException refusal
                 when refusal.Message.Contains("remote certificate", StringComparison.Ordinal) =>
                 "; the server's certificate has expired, lacks the server's name, or is from no trusted authority: " +
-                AuthorityRemedy(failure),
+                $"set '{authorityKeyword}'",
             _ when IsOtherProduct(failure) =>
                 "; this is not a PostgreSQL server. For MariaDB or MySQL, begin the connection string with " +
                 "'Invariant=MySql.Data.MySqlConnector;'",
             _ => "",
         };
     }
-
-    /// <summary>The drivers of the other databases fail in the same way, but have other keywords.</summary>
-    private static string AuthorityRemedy(Exception failure) => failure.GetType().Name switch
-    {
-        "MySqlException" => "set 'SslCa'",
-        "SqlException" => "set 'Server Certificate'",
-        _ => "set 'Root Certificate'",
-    };
 
     /// <summary>Adds what to do, where the server's message does not say it.</summary>
     private static string Advice(PostgresException answer, bool sent) => answer.SqlState switch

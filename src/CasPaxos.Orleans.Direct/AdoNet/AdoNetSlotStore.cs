@@ -86,11 +86,7 @@ internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetL
         }
         catch (AcceptorUnavailableException failure)
         {
-            throw new ClusterException(
-                $"{failure.Message} The members are unchanged, but the former tables of the replica are already set " +
-                "aside in its database. A repeated refill continues from there.",
-                mayPass: true,
-                failure);
+            throw new ClusterException($"{failure.Message} {IRefillableStore.AlreadySetAside}", mayPass: true, failure);
         }
     }
 

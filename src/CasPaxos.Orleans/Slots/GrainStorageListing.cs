@@ -1,5 +1,5 @@
+using CasPaxos.Orleans.Direct.AdoNet;
 using CasPaxos.Orleans.Migration;
-using CasPaxos.Postgres;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Records;
 using CasPaxos.Registers.Acceptors;
@@ -49,7 +49,7 @@ internal sealed class GrainStorageListing(
         {
             var why = failure is OperationCanceledException or ObjectDisposedException
                 ? "it is still reading its table. Try again."
-                : PostgresFailures.Causes(failure);
+                : AdoNetFailures.Causes(failure);
             throw new AcceptorUnavailableException(
                 $"{storage.Place} has not listed its registers: {why}", mayHaveTakenEffect: false, failure);
         }

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Security.Cryptography;
+using CasPaxos.Orleans.Direct.AdoNet;
 using CasPaxos.Orleans.Migration;
 using CasPaxos.Orleans.Storage;
-using CasPaxos.Postgres;
 using CasPaxos.Registers.Acceptors;
 using Orleans.Storage;
 
@@ -183,7 +183,7 @@ internal sealed class GrainStorageSlotRecords(IGrainStorage storage, string name
 
     private AcceptorUnavailableException Unavailable(string what, Exception failure, bool mayHaveTakenEffect)
     {
-        var why = failure is OperationCanceledException ? "no answer in time" : PostgresFailures.Causes(failure);
+        var why = failure is OperationCanceledException ? "no answer in time" : AdoNetFailures.Causes(failure);
         return new AcceptorUnavailableException($"{Place} {what}: {why}", mayHaveTakenEffect, failure);
     }
 

@@ -1,5 +1,5 @@
 using CasPaxos.Acceptors;
-using CasPaxos.Postgres;
+using CasPaxos.Orleans.Direct.AdoNet;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
 using Orleans.Storage;
@@ -160,7 +160,7 @@ internal sealed class GrainStorageSlotVerifier(
             catch (Exception failure)
             {
                 throw new AcceptorUnavailableException(
-                    $"{storage.Place} cannot be checked: {PostgresFailures.Causes(failure)}",
+                    $"{storage.Place} cannot be checked: {AdoNetFailures.Causes(failure)}",
                     mayHaveTakenEffect: false,
                     failure);
             }

@@ -40,16 +40,17 @@ internal sealed class NewMember(ISlotStore store, SlotServers servers) : IDispos
     /// <inheritdoc cref="CheckAsync(Guid, CancellationToken)" path="/*[self::returns or self::exception]"/>
     public async Task<Member> CheckAsync(Configuration current, int? removed, CancellationToken cancellationToken)
     {
+        var found = await store.ProbeAsync(cancellationToken);
         if (_isRefill && removed is { } slot)
         {
-            (Facts, _name) = ((await store.ProbeAsync(cancellationToken)).In(slot), $"Replica {slot}");
+            (Facts, _name) = (found.In(slot), $"Replica {slot}");
             if ((_spent = Refill.FindSpent(store, Facts, current)) is not null)
             {
                 return new Member(Surroundings.NewGuid(), store.Address);
             }
         }
 
-        return await CheckAsync(current.ClusterId, cancellationToken);
+        return Check(found, current.ClusterId);
     }
 
     /// <summary>Checks whether the store can join, and writes nothing.</summary>
@@ -57,43 +58,8 @@ internal sealed class NewMember(ISlotStore store, SlotServers servers) : IDispos
     /// <param name="cancellationToken">Stops waiting.</param>
     /// <returns>The member. Its incarnation is new, unless the store was prepared before.</returns>
     /// <exception cref="ClusterException">The store cannot be reached, or is not empty.</exception>
-    public async Task<Member> CheckAsync(Guid clusterId, CancellationToken cancellationToken)
-    {
-        var facts = (await store.ProbeAsync(cancellationToken)).Named(_name);
-        if (facts.Problem is { } problem)
-        {
-            throw new ClusterException(problem, facts.ProblemMayPass);
-        }
-
-        (Facts, var incarnation) = (facts, store.Incarnation ?? Surroundings.NewGuid());
-        switch (facts.Identity)
-        {
-            case null when facts.Offer is { } offer && offer.ClusterId != clusterId:
-                throw new ClusterException(
-                    $"{store.Address} offers its store to cluster {offer.ClusterId}, but this is cluster " +
-                    $"{clusterId}. Check which cluster the command is for, or correct the Nodes of that node.");
-            case null:
-                break;
-            case { Unreadable: null, Complete: true, Configuration: null } prepared
-                when prepared.ClusterId == clusterId:
-                incarnation = prepared.Incarnation; // An earlier change was interrupted before it began.
-                _isPrepared = true;
-                break;
-            case { HowToRefill: { } how } own when own.ClusterId == clusterId:
-                throw new ClusterException($"{store.Address} holds a replica that was promoted or restored. {how}");
-            case var own when own.ClusterId == clusterId && FindSlot(own) is { } slot:
-                throw new ClusterException(
-                    $"{store.Address} already holds an acceptor: it is replica {slot} of this cluster, so keep its " +
-                    "data. If you have repeated a command, its change is made. 'caspaxos cluster history' shows it.");
-            default:
-                throw new ClusterException(
-                    $"{store.Address} already holds an acceptor, of cluster {facts.Identity.ClusterId}. A new member " +
-                    $"needs an empty store, because old data could bring erased registers back. If nobody needs this " +
-                    $"data, clear it: {facts.HowToClear}.");
-        }
-
-        return new Member(incarnation, store.Address);
-    }
+    public async Task<Member> CheckAsync(Guid clusterId, CancellationToken cancellationToken) =>
+        Check(await store.ProbeAsync(cancellationToken), clusterId);
 
     /// <summary>Checks that this is the store of a slot, which has moved here with all its data.</summary>
     /// <exception cref="MemberRefusedException">
@@ -174,6 +140,44 @@ internal sealed class NewMember(ISlotStore store, SlotServers servers) : IDispos
 
     /// <inheritdoc/>
     public void Dispose() => (store as IDisposable)?.Dispose();
+
+    private Member Check(SlotFacts found, Guid clusterId)
+    {
+        var facts = found.Named(_name);
+        if (facts.Problem is { } problem)
+        {
+            throw new ClusterException(problem, facts.ProblemMayPass);
+        }
+
+        (Facts, var incarnation) = (facts, store.Incarnation ?? Surroundings.NewGuid());
+        switch (facts.Identity)
+        {
+            case null when facts.Offer is { } offer && offer.ClusterId != clusterId:
+                throw new ClusterException(
+                    $"{store.Address} offers its store to cluster {offer.ClusterId}, but this is cluster " +
+                    $"{clusterId}. Check which cluster the command is for, or correct the Nodes of that node.");
+            case null:
+                break;
+            case { Unreadable: null, Complete: true, Configuration: null } prepared
+                when prepared.ClusterId == clusterId:
+                incarnation = prepared.Incarnation; // An earlier change was interrupted before it began.
+                _isPrepared = true;
+                break;
+            case { HowToRefill: { } how } own when own.ClusterId == clusterId:
+                throw new ClusterException($"{store.Address} holds a replica that was promoted or restored. {how}");
+            case var own when own.ClusterId == clusterId && FindSlot(own) is { } slot:
+                throw new ClusterException(
+                    $"{store.Address} already holds an acceptor: it is replica {slot} of this cluster, so keep its " +
+                    "data. If you have repeated a command, its change is made. 'caspaxos cluster history' shows it.");
+            default:
+                throw new ClusterException(
+                    $"{store.Address} already holds an acceptor, of cluster {facts.Identity.ClusterId}. A new member " +
+                    $"needs an empty store, because old data could bring erased registers back. If nobody needs this " +
+                    $"data, clear it: {facts.HowToClear}.");
+        }
+
+        return new Member(incarnation, store.Address);
+    }
 
     private string Name(string message) => SlotFacts.Rename(message, _name);
 

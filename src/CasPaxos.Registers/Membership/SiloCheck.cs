@@ -32,10 +32,7 @@ internal sealed class SiloCheck(RegisterClient registers, MembershipOptions opti
         catch (ClusterException refused) when (joining is { HasSetAside: true })
         {
             throw new ClusterException(
-                $"{refused.Message} The members are unchanged, but the former tables of the replica are already set " +
-                "aside in its database. A repeated refill continues from there.",
-                refused.MayPass,
-                refused);
+                $"{refused.Message} {IRefillableStore.AlreadySetAside}", refused.MayPass, refused);
         }
     }
 

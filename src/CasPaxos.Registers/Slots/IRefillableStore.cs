@@ -8,6 +8,11 @@ namespace CasPaxos.Registers.Slots;
 /// </summary>
 internal interface IRefillableStore : ISlotStore
 {
+    /// <summary>Ends the message of a refill that has failed after its first step.</summary>
+    const string AlreadySetAside =
+        "The members are unchanged, but the former tables of the replica are already set aside in its database. A " +
+        "repeated refill continues from there.";
+
     /// <summary>Sets the data of an acceptor aside, and writes the identity of a new, empty one. Atomic.</summary>
     /// <exception cref="AcceptorUnavailableException">It may not have been done.</exception>
     /// <exception cref="ClusterException">The store no longer holds <paramref name="former"/>.</exception>

@@ -44,8 +44,11 @@ internal sealed record AdoNetDriver(string Invariant, string Package, string Fac
             $"{All[1].Invariant} for MariaDB and MySQL, or {All[2].Invariant} or {All[3].Invariant} for SQL Server.");
 
     /// <summary>Finds the driver of a connection; null if it is of another one.</summary>
-    public static AdoNetDriver? Find(DbConnection connection) =>
-        Array.Find(All, driver => driver.Package == connection.GetType().Assembly.GetName().Name);
+    public static AdoNetDriver? Find(DbConnection connection) => Find(connection.GetType());
+
+    /// <summary>Finds the driver that defines a type; null if it is another one.</summary>
+    public static AdoNetDriver? Find(Type type) =>
+        Array.Find(All, driver => driver.Package == type.Assembly.GetName().Name);
 
     /// <summary>The number of a server's error; 0 for any other failure. All drivers name the property so.</summary>
     public static int NumberOf(Exception? failure) =>

@@ -16,8 +16,14 @@ internal static class AdoNetFailures
         failure is DbException or InvalidDataException || PostgresFailures.IsStorageTrouble(failure);
 
     /// <summary>True if a command has reached a server that is not as it was examined.</summary>
-    public static bool IsOtherServer(Exception? failure) => AdoNetDriver.NumberOf(failure) is var error
-        && (MySqlDialect.Instance.IsOtherServer(error) || SqlServerDialect.Instance.IsOtherServer(error));
+    /// <remarks>A write may still have taken effect, because a proxy may have sent it to the former server.</remarks>
+    public static bool IsOtherServer(Exception? failure) =>
+        AdoNetDriver.NumberOf(failure) is MySqlDialect.OtherServer or SqlServerDialect.OtherServer;
+
+    /// <summary>The messages of a failure and of its causes, with advice that fits its driver.</summary>
+    public static string Causes(Exception failure) => AdoNetDriver.Find(failure.GetType()) is { } driver
+        ? PostgresFailures.Causes(failure, driver.Dialect.AuthorityKeyword)
+        : PostgresFailures.Causes(failure);
 
     /// <param name="place">The replica and its address.</param>
     /// <param name="failure">What was thrown.</param>
@@ -32,9 +38,9 @@ internal static class AdoNetFailures
                     $"{place}: its connection leads to another server now, or the server was restarted or has other " +
                     "settings. The next connection examines it again.",
                 _ when AdoNetDriver.NumberOf(failure) is NoAccess or CannotOpen =>
-                    $"{place}: {PostgresFailures.Causes(failure)}. Check that the database exists, and that the " +
+                    $"{place}: {Causes(failure)}. Check that the database exists, and that the " +
                     "login may use it.",
-                _ => $"{place}: {PostgresFailures.Causes(failure)}.",
+                _ => $"{place}: {Causes(failure)}.",
             },
             mayHaveTakenEffect,
             failure);

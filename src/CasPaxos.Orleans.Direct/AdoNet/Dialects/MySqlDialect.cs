@@ -7,11 +7,13 @@ namespace CasPaxos.Orleans.Direct.AdoNet;
 /// <summary>MariaDB and MySQL, with InnoDB.</summary>
 internal sealed partial class MySqlDialect : SqlDialect
 {
+    /// <summary>The error of <see cref="Check"/>: a number is out of range.</summary>
+    public const int OtherServer = 1690;
+
     private const int NullNotAllowed = 1048;
     private const int DuplicateKey = 1062;
     private const int Deadlock = 1213;
     private const int RecordChanged = 1020;
-    private const int OutOfRange = 1690;
 
     private const string IsUnchanged = "h.id = 1 AND h.generation = @generation AND h.mark BETWEEN @mark AND @most";
 
@@ -28,6 +30,8 @@ internal sealed partial class MySqlDialect : SqlDialect
     public override string Scheme => "mysql";
 
     public override string Product => "MariaDB or MySQL";
+
+    public override string AuthorityKeyword => "SslCa";
 
     public override IsolationLevel SnapshotLevel => IsolationLevel.RepeatableRead;
 
@@ -105,8 +109,6 @@ internal sealed partial class MySqlDialect : SqlDialect
     public override bool IsApplied(int rowsAffected, int rowsMeant) => rowsAffected == rowsMeant;
 
     public override bool IsConflict(int error) => error is NullNotAllowed or DuplicateKey or Deadlock or RecordChanged;
-
-    public override bool IsOtherServer(int error) => error is OutOfRange;
 
     // The disk is full, a table is full, or MySQL has not waited for room.
     public override bool IsFull(int error) => error is 1021 or 1114 or 3675;

@@ -22,6 +22,9 @@ internal abstract class SqlDialect
 
     public abstract string Product { get; }
 
+    /// <summary>The keyword of a connection string that names the file of a trusted certificate.</summary>
+    public abstract string AuthorityKeyword { get; }
+
     /// <summary>The isolation level with which all reads of a transaction see the moment of its first one.</summary>
     public abstract IsolationLevel SnapshotLevel { get; }
 
@@ -101,10 +104,6 @@ internal abstract class SqlDialect
 
     /// <summary>True if an error only says that another writer was faster.</summary>
     public abstract bool IsConflict(int error);
-
-    /// <summary>True if an error is that of <see cref="Check"/>.</summary>
-    /// <remarks>A write may still have taken effect, because a proxy may have sent it to the former server.</remarks>
-    public abstract bool IsOtherServer(int error);
 
     /// <summary>True if an error says that a table or a log cannot grow.</summary>
     public abstract bool IsFull(int error);

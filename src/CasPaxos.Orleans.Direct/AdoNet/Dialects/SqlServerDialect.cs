@@ -28,8 +28,10 @@ internal sealed class SqlServerDialect : SqlDialect
           FROM sys.databases d WHERE d.name = DB_NAME()
         """;
 
+    /// <summary>The error of <see cref="Check"/>.</summary>
+    public const int OtherServer = 50002;
+
     private const int Conflict = 50001;
-    private const int OtherServer = 50002;
 
     /// <summary>The server creates tempdb at each start. The name <c>d</c> is the row of the database.</summary>
     private const string Hash = """
@@ -66,6 +68,8 @@ internal sealed class SqlServerDialect : SqlDialect
     public override string Scheme => "sqlserver";
 
     public override string Product => "SQL Server";
+
+    public override string AuthorityKeyword => "Server Certificate";
 
     public override IsolationLevel SnapshotLevel => IsolationLevel.Snapshot;
 
@@ -156,8 +160,6 @@ internal sealed class SqlServerDialect : SqlDialect
 
     // A deadlock, or a duplicate key.
     public override bool IsConflict(int error) => error is Conflict or 1205 or 2601 or 2627;
-
-    public override bool IsOtherServer(int error) => error is OtherServer;
 
     // There is no room for a page, for an object, or in the transaction log.
     public override bool IsFull(int error) => error is 1101 or 1105 or 9002;
