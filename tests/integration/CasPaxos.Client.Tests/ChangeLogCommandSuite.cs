@@ -13,7 +13,7 @@ namespace CasPaxos.Client.Tests;
 public abstract class ChangeLogCommandSuite(DatabaseProduct product) : IAsyncLifetime
 #pragma warning restore CA1001
 {
-    private const string Release07 = "562cf8cce747b94b6a52e63b554a804fd5e80df7";
+    internal const string Release07 = "562cf8cce747b94b6a52e63b554a804fd5e80df7";
 
     private static readonly string[] Log = ["cluster", "change-log"];
 

@@ -33,6 +33,7 @@ public sealed class CommandTests(ITestOutputHelper output)
         ["dotnet out/Tills.dll"] = "starts the program of its page, which ProgramTests runs; ZoneTests has its steps",
         ["caspaxos mirror-adonet"] = "never ends by itself; RoundTripTests runs it with all steps of its page",
         ["cluster confirm-move --incarnation"] = "needs replicas in grain storage; MovedStorageTests runs it on those",
+        ["mysqldump --single-transaction"] = "needs a server and its login; AdministrationPageTests runs it",
         ["--project samples/Bank.Check"] = "is a part of ./test.sh by itself",
     };
 

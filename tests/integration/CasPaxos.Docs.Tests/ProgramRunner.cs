@@ -40,6 +40,17 @@ internal sealed partial class ProgramRunner : IDisposable
         ExampleCompiler.Emit(WithFreePorts(text), PathOf("Example.dll"));
     }
 
+    /// <summary>
+    /// Starts the Example.dll of the working folder. With the files of this test, it finds the test's assemblies, so
+    /// none is copied.
+    /// </summary>
+    public static IReadOnlyList<string> Launcher { get; } =
+    [
+        "dotnet", "exec",
+        "--runtimeconfig", Path.ChangeExtension(typeof(ProgramRunner).Assembly.Location, "runtimeconfig.json"),
+        "--depsfile", Path.ChangeExtension(typeof(ProgramRunner).Assembly.Location, "deps.json"), "Example.dll",
+    ];
+
     /// <summary>The configuration of the program. A change takes effect at the next start.</summary>
     public Dictionary<string, string> Settings { get; }
 
@@ -62,13 +73,9 @@ internal sealed partial class ProgramRunner : IDisposable
         await File.WriteAllTextAsync(log, "");
         await File.WriteAllTextAsync(PathOf("appsettings.json"), JsonSerializer.Serialize(Settings));
 
-        // With the files of this test, the program finds the test's assemblies, so none is copied.
-        var test = typeof(ProgramRunner).Assembly.Location;
         string[] line =
         [
-            "sh", "-c", "ulimit -c 0; cd \"$0\" && exec \"$@\" >printed.txt", PathOf(), "dotnet", "exec",
-            "--runtimeconfig", Path.ChangeExtension(test, "runtimeconfig.json"),
-            "--depsfile", Path.ChangeExtension(test, "deps.json"), "Example.dll", .. arguments ?? [],
+            "sh", "-c", "ulimit -c 0; cd \"$0\" && exec \"$@\" >printed.txt", PathOf(), .. Launcher, .. arguments ?? [],
         ];
         await using var process = new LoggedProcess(log, line, Variables);
         process.Start();
