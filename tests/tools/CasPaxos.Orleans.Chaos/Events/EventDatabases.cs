@@ -27,7 +27,10 @@ internal sealed class EventDatabases(IPAddress host, IReadOnlyList<CloudDisk> di
             var server = _scope.AddServer(await ReplicaServer.StartAsync(
                 ReplicaServer.InstalledProducts[place],
                 new() { Disk = disks.ElementAtOrDefault(place) },
-                disks.Count > 0 ? ["--innodb-use-native-aio=0"] : [])); // The model sees only ordinary reads.
+                [
+                    "--log-bin-trust-function-creators=1", // The triggers of the change log need it on MySQL.
+                    .. disks.Count > 0 ? ["--innodb-use-native-aio=0"] : Array.Empty<string>(), // For the disk's model.
+                ]));
             if (server.Server is MariaDbServer mariaDb && disks.Count > 0)
             {
                 await mariaDb.MoveToAsync(disks[place]);

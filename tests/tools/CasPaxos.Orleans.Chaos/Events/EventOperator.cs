@@ -33,9 +33,13 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
 
     private Uri[] Addresses => [.. cluster.Nodes.Select(static node => node.Node)];
 
-    public Task InitializeAsync() => cluster.Databases is not null ? RunOnceAsync("init")
-        : cluster.Teams == 1 ? TestNodes.InitializeAsync(Addresses)
-        : InsistAsync(() => RunAsync($"init --teams {cluster.Teams} --wait 170 --resume"));
+    public async Task InitializeAsync()
+    {
+        await (cluster.Databases is not null ? RunOnceAsync("init")
+            : cluster.Teams == 1 ? TestNodes.InitializeAsync(Addresses)
+            : InsistAsync(() => RunAsync($"init --teams {cluster.Teams} --wait 170 --resume")));
+        await TurnLogsOnAsync();
+    }
 
     /// <summary>Connects to the present nodes, but not to a cluster that is being restored.</summary>
     /// <exception cref="InvalidOperationException">It is not possible now.</exception>
@@ -143,6 +147,7 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
                 : result;
         });
         await InsistAsync(() => RunLaterAsync("verify --repair"), Problems);
+        await TurnLogsOnAsync();
     }
 
     /// <summary>Runs a command that must succeed at its first attempt.</summary>
@@ -192,6 +197,17 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
         await Task.WhenAll(machines.Select(machine => cluster.WipeAsync(machine, takesNewAddress: false)));
         machines.ForEach(static machine => machine.Release());
         await InsistAsync(() => RunAsync($"restore {Backup} --init --teams {cluster.Teams}"));
+        await TurnLogsOnAsync();
+    }
+
+    /// <summary>A restore leaves no change log, and neither does an interrupted replacement.</summary>
+    private async Task TurnLogsOnAsync()
+    {
+        if (cluster.Databases is not null)
+        {
+            await InsistAsync(() => RunAsync("cluster change-log on"));
+            EventRun.Report("  Each database has a change log.");
+        }
     }
 
     private async Task<(int ExitCode, string Output)> InsistAsync(
