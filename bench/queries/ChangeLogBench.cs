@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Diagnostics;
+using CasPaxos.Increments;
 using CasPaxos.Registers.Backups;
 using CasPaxos.Shop;
 using CasPaxos.Testing;
@@ -68,12 +69,22 @@ internal sealed class ChangeLogBench(DatabaseShop shop, Load load)
 
     private async Task MeasureSizeAsync(int states)
     {
+        await shop.SetLogAsync(isWanted: false);
+        var clock = Stopwatch.StartNew();
+        await BulkStates.StoreAsync(shop, _stored, states);
         await shop.SetLogAsync(isWanted: true);
-        await EachAsync(_stored, states, index => shop.WriteAsync($"{index}", NewOrder()));
+        Console.WriteLine($"{states - _stored:N0} further states are stored in {clock.Elapsed.TotalSeconds:N0} s.");
         _stored = states;
         await MeasureIncrementsAsync(states);
+        clock.Restart();
         await shop.DeployAsync(hasView: true);
         await shop.View.CatchUpAsync();
+        await using (var db = await shop.View.OpenAsync())
+        {
+            Console.WriteLine(
+                $"The view has {await db.Orders.CountAsync():N0} rows after {clock.Elapsed.TotalSeconds:N0} s.");
+        }
+
         await load.MeasureLagAsync(
             $"lag at {states:N0} states", key => shop.Order(key).SetAsync("Oslo", 1, Note), IsSeenAsync);
         await shop.DeployAsync(hasView: false);
@@ -92,14 +103,14 @@ internal sealed class ChangeLogBench(DatabaseShop shop, Load load)
         var minute = TimeSpan.FromMinutes(1);
         var writer = new ChainWriter(shop.Registers, store, new(minute, minute, minute, Rate: 1_000_000, () => null));
         await using var tails = new JournalTails(shop.Registers, TimeSpan.FromSeconds(2));
-        var head = (await writer.WriteBaseAsync(1, tails, default)).Head!;
+        var head = await SkipBaseAsync();
         for (var round = 0; round < Load.Rounds; round++)
         {
             tails.Keep(head.Stores);
 
             // The keys lie all over the table, as those of real changes do.
             await EachAsync(0, ChangesOfIncrement, index =>
-                shop.WriteAsync($"{Random.Shared.Next(states)}-{states}-{round}-{index}", NewOrder()));
+                shop.WriteAsync($"{Random.Shared.Next(states):D7}-{states}-{round}-{index}", NewOrder()));
             var clock = Stopwatch.StartNew();
             var written = (await writer.WriteIncrementAsync(2 + round, head, tails, default))!;
             Console.WriteLine(
@@ -107,5 +118,15 @@ internal sealed class ChangeLogBench(DatabaseShop shop, Load load)
                 $"{clock.Elapsed.TotalSeconds:N2} s, and has {written.File.Bytes:N0} bytes.");
             head = written.Head!;
         }
+    }
+
+    /// <summary>An increment needs only the positions of its parent, and a base of all states takes long.</summary>
+    private async Task<ChainHead> SkipBaseAsync()
+    {
+        var members = shop.Registers.Configuration;
+        return new(new string('0', 16), await Task.WhenAll(members.All.ToList().Select(async slot => new FollowedStore(
+            members.Incarnations[slot],
+            (await JournalTails.AskAsync(shop.Registers, members, slot, default)).Position!.Value,
+            Open: []))));
     }
 }

@@ -1,6 +1,7 @@
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.ChangeLogs;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Testing;
@@ -26,6 +27,8 @@ internal sealed class DatabaseShop : IAsyncDisposable
 
     /// <summary>The registers as a command sees them.</summary>
     public RegisterClient Registers { get; private set; } = null!;
+
+    public IEnumerable<IAcceptor> Acceptors => _cluster.Slots.Select(static slot => slot.Acceptor);
 
     public IGrainView<ShopDb> View => _silo!.Services.GetRequiredService<IGrainView<ShopDb>>();
 

@@ -8,7 +8,7 @@ namespace CasPaxos.Docs.Tests.Databases;
 [UnsupportedOSPlatform("windows")]
 internal sealed class ShopSilo : IAsyncDisposable
 {
-    /// <summary>With the setting <c>Databases</c>, its silo is that of the guide to databases, and has a view.</summary>
+    /// <summary>With the setting <c>Databases</c>, it is the silo of the guide to databases, with a view.</summary>
     private const string Program = """
         using CasPaxos.Orleans;
         using Microsoft.AspNetCore.Builder;
