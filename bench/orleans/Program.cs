@@ -96,6 +96,7 @@ root.Add(coordination);
 root.Add(LockWaitersBench.CreateCommand());
 root.Add(StreamsBench.CreateComparison(json));
 root.Add(StreamsBench.CreateRetention(json));
+root.Add(StreamBytesBench.Create(json));
 root.Add(ReplacementBench.CreateCommand());
 root.Add(BackupBench.CreateCommand());
 root.Add(ExpiryBench.CreateCommand());

@@ -114,6 +114,9 @@ internal sealed class StreamApplication : IAsyncDisposable
         await Task.Delay(TimeSpan.FromSeconds(5)); // The queues move to their silos.
     }
 
+    /// <summary>Lets PostgreSQL write what it would otherwise put off for minutes. Nodes put off only 16 MiB.</summary>
+    public Task CheckpointAsync() => _postgres?.ExecuteAsync("CHECKPOINT") ?? Task.CompletedTask;
+
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_silos.Select(static silo => silo.DisposeAsync().AsTask()));
