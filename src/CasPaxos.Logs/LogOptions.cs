@@ -20,6 +20,9 @@ public sealed class LogOptions
     /// </summary>
     public int InlineBytesMax { get; set; } = 128 * 1024;
 
+    /// <summary>True if exclusive writers expect a large batch to be followed by more, as those of streams do.</summary>
+    internal bool ReservesUploads { get; set; }
+
     /// <summary>Returns a copy that the caller cannot change.</summary>
     /// <exception cref="ArgumentOutOfRangeException">An option is out of range.</exception>
     internal LogOptions Validated()

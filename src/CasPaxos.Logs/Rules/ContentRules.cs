@@ -108,6 +108,15 @@ internal static class ContentRules
         root with { Uploads = root.Uploads.RemoveAll(pending => pending.Id == upload) };
 
     /// <summary>
+    /// Ends a reservation, and keeps all of its numbers named until a trim, used or not. A listing begins again when a
+    /// root has dropped a name, so that of a busy log would otherwise never end.
+    /// </summary>
+    public static LogRoot EndReservation(LogRoot root, Guid upload) =>
+        root.Uploads.FirstOrDefault(pending => pending.Id == upload).Chunks is { } reserved
+            ? EndUpload(root, upload) with { Chunks = Cover(root.Chunks, reserved) }
+            : root;
+
+    /// <summary>
     /// Returns where a trim or a snapshot has left garbage: at the beginning of ranges, or in whole ones.
     /// </summary>
     public static IEnumerable<PartRange> Released(LogRoot before, LogRoot after) =>

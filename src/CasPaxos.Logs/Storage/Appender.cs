@@ -12,6 +12,8 @@ internal readonly record struct Condition(long? Index, Claim? Claim = null, LogR
 /// <summary>Appends a batch at most once, however often it is asked to (rules 38 and 39).</summary>
 internal sealed class Appender(RootRegister register, EntryReader reader, Uploader uploader)
 {
+    private readonly ReservingUploader _reserving = new(register.Context, uploader);
+
     private LogContext Context => register.Context;
 
     /// <remarks>With <paramref name="mark"/>, the same change sets the metadata.</remarks>
@@ -52,7 +54,9 @@ internal sealed class Appender(RootRegister register, EntryReader reader, Upload
             RecallOf(batch, cancellationToken));
         while (true)
         {
-            var (root, applied) = await uploader.ChangeAsync(attempt, change, cancellationToken);
+            var (root, applied) = await (claim is not null && Context.Options.ReservesUploads
+                ? _reserving.ChangeAsync(attempt, change, cancellationToken)
+                : uploader.ChangeAsync(attempt, change, cancellationToken));
             if (applied)
             {
                 return Appended(batch, root!);

@@ -16,7 +16,11 @@ internal sealed record BlobChange(
     bool IsBatch,
     Func<LogRoot?, Step?> Refuse,
     Func<LogRoot, Blob, LogRoot> Apply,
-    Recall? Recall = null);
+    Recall? Recall = null)
+{
+    /// <summary>An upload without chunks that the bytes go into, whatever their size; null for none.</summary>
+    public Upload? Announced { get; init; }
+}
 
 /// <summary>Stores small bytes with their change, and large ones in three steps: announce, upload, commit.</summary>
 internal sealed class Uploader(RootRegister register)
@@ -33,7 +37,7 @@ internal sealed class Uploader(RootRegister register)
     {
         var inlineMax =
             Math.Min(Context.Options.InlineBytesMax, change.IsBatch ? int.MaxValue : InlineSnapshotBytesMax);
-        if (change.Bytes.Length <= inlineMax)
+        if (change.Bytes.Length <= inlineMax && change.Announced is null)
         {
             return await register.ChangeAsync(
                 attempt,
@@ -42,9 +46,9 @@ internal sealed class Uploader(RootRegister register)
                 cancellationToken);
         }
 
-        for (var i = 0; i < UploadsMax; i++)
+        for (var i = 0; i < UploadsMax; i++, change = change with { Announced = null })
         {
-            var id = Context.NewId();
+            var id = change.Announced?.Id ?? Context.NewId();
             try
             {
                 if (await TryUploadAsync(id, attempt, change, cancellationToken) is { } result)
@@ -69,13 +73,18 @@ internal sealed class Uploader(RootRegister register)
     private async Task<(LogRoot? Root, bool Applied)?> TryUploadAsync(
         Guid id, Attempt attempt, BlobChange change, CancellationToken cancellationToken)
     {
-        var (announced, isPending) = await AnnounceAsync(id, change, cancellationToken);
-        if (!isPending)
+        var chunks = change.Announced?.Chunks;
+        if (chunks is null)
         {
-            return (announced, false);
+            var (announced, isPending) = await AnnounceAsync(id, change, cancellationToken);
+            if (!isPending)
+            {
+                return (announced, false);
+            }
+
+            chunks = announced!.Uploads.First(upload => upload.Id == id).Chunks;
         }
 
-        var chunks = announced!.Uploads.First(upload => upload.Id == id).Chunks;
         var manifest = await Context.RetryAsync(
             register.Name,
             () => Context.Parts.UploadAsync(

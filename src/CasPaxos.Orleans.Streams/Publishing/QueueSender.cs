@@ -14,6 +14,9 @@ internal sealed class QueueSender(
     /// <summary>The pauses grow slowly, so that they are still short when a crashed silo's queue is back.</summary>
     private const int AttemptsPerPause = 4;
 
+    /// <summary>The first limit of a request. The queue appends so much in one round.</summary>
+    private const int RequestBytesMin = 96 * 1024;
+
     /// <summary>A message to a silo that dies may get no answer. The queue recognises a repeated request.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
@@ -22,12 +25,15 @@ internal sealed class QueueSender(
     private readonly Guid _id = Guid.NewGuid();
     private readonly Linger _linger = new(time);
     private long _waitingBytes;
+    private int _requestBytes = RequestBytesMin;
     private bool _isSending;
     private Guid _session;
     private long _number;
     private int[] _splits = [];
 
     public Action<Func<Task>> Start { get; init; } = static work => Detached.Run(work);
+
+    private TimeSpan CallTimeout => timeout < Patience ? timeout : Patience;
 
     public void Send(OutgoingEvent outgoing)
     {
@@ -88,7 +94,12 @@ internal sealed class QueueSender(
         Exception? failure = null;
         while (TakeBatch(failure) is { Count: > 0 } batch)
         {
+            var (bytes, began) = (batch.Sum(static one => (long)one.Record.Length), time.GetTimestamp());
             failure = await SendAsync(batch);
+
+            // Requests grow only while they are quick. On a slow link, a large one would time out again and again.
+            var isQuick = failure is null && time.GetElapsedTime(began) < CallTimeout / 10;
+            _requestBytes = (int)Math.Clamp(isQuick ? 4 * bytes : 0, RequestBytesMin, QueueLog.BatchBytes);
             await (failure is null && !IsFull() ? _linger.WaitAsync() : Task.CompletedTask);
         }
     }
@@ -97,7 +108,7 @@ internal sealed class QueueSender(
     {
         lock (_gate)
         {
-            return _waitingBytes >= QueueLog.BatchBytes;
+            return _waitingBytes >= _requestBytes;
         }
     }
 
@@ -120,7 +131,7 @@ internal sealed class QueueSender(
             }
 
             while (_waiting.TryPeek(out var next)
-                && ((bytes += next.Record.Length) <= QueueLog.BatchBytes || batch.Count == 0))
+                && ((bytes += next.Record.Length) <= _requestBytes || batch.Count == 0))
             {
                 batch.Add(Dequeue());
             }
@@ -143,7 +154,7 @@ internal sealed class QueueSender(
             {
                 var call = queue.AppendAsync(request);
                 call.Ignore();
-                var reply = await call.WaitAsync(timeout < Patience ? timeout : Patience, time);
+                var reply = await call.WaitAsync(CallTimeout, time);
                 if (reply.Session == request.Session)
                 {
                     _linger.Expect(batch.Count, began);

@@ -10,8 +10,11 @@ namespace CasPaxos.Orleans.Streaming;
 internal sealed class QueueLog(
     LogWriter writer, StoredQueue opened, QueueFamily family, Signal changed, TimeProvider time)
 {
-    /// <summary>A batch of up to 128 KiB takes one round.</summary>
-    public const int BatchBytes = 96 * 1024;
+    /// <summary>
+    /// With the lengths of its records, this fits into the four chunks of a reservation. A batch above 128 KiB is
+    /// uploaded, which takes more rounds than a smaller one, but writes each byte only once.
+    /// </summary>
+    public const int BatchBytes = 960 * 1024;
 
     public const int PageBytes = 1024 * 1024;
 

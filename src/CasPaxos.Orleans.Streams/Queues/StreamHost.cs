@@ -21,7 +21,7 @@ internal sealed class StreamHost : IDisposable
     {
         (Provider, Options, Limits, Map) = (provider, options, ProviderLimits.Of(options, []), map);
         (_registers, Time) = (registers, registers.Time);
-        _logs = new ProviderLogs(registers, logger) { Limits = { TailBytes = TailBytes } };
+        _logs = new ProviderLogs(registers, logger) { Limits = { TailBytes = TailBytes, ReservesUploads = true } };
         (Catalog, Reports) = (new StreamCatalog(Logs), new StreamReports(logger));
         Histories = new QueueHistories(Time, Reports);
     }

@@ -27,15 +27,21 @@ internal sealed class LogRun
     private readonly SimulationRandom _random;
     private readonly RegisterStore _store;
     private readonly (double Writers, double Large, double Deletions, double Tidying) _mix;
+    private readonly bool _reserves;
     private (KeyValuePair<RegisterKey, Snapshot>[] Registers, LogJudge.Truth Truth)? _backup;
 
     private LogRun(long seed)
     {
-        _random = new SimulationRandom(seed);
+        (_random, _reserves) = (new SimulationRandom(seed), seed % 4 == 2);
         _store = new RegisterStore(_events, _random) { Faults = _random.Pick([0, 0.01, 0.05]) };
         _store.Changed += (key, state) => (key == Key ? _judge : null)?.TakeRoot(state);
         _mix = (_random.Pick([0, 0, 0.02, 1]), _random.Pick([0, 0.1, 0.8]), _random.Pick([0, 0, 0.3]),
             _random.Pick([0.2, 2, 20]));
+        if (_reserves)
+        {
+            // Only an exclusive writer of large batches has reservations.
+            _mix = _mix with { Writers = _random.Pick([0.02, 1]), Large = _random.Pick([0.1, 0.4, 0.8]) };
+        }
     }
 
     /// <summary>Runs a seed. Mutants call this by reflection, so it returns only built-in types.</summary>
@@ -85,12 +91,14 @@ internal sealed class LogRun
             Timeout = TimeSpan.FromSeconds(0.6),
             TailBytes = _random.Pick([1, 100, 150]),
             InlineBytesMax = _random.Pick([100, 190]),
+            ReservesUploads = _reserves,
         };
         var context = new LogContext(client, new PartStore(client, client), options, threads, _random.NextGuid);
         var log = new LogClient(context, coordinator: null).GetLog(Name);
         return new(threads, client, log, new(log, _judge, _random, seconds => PauseAsync(client, seconds))
         {
             LargeBatches = _mix.Large,
+            SmallEntryBytes = _reserves ? 40 : 8,
         });
     }
 

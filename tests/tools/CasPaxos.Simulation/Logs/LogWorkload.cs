@@ -10,6 +10,9 @@ internal sealed class LogWorkload(Log log, LogJudge judge, SimulationRandom rand
     /// <summary>The share of the batches that is too large for the root.</summary>
     public double LargeBatches { get; init; }
 
+    /// <summary>The size of the other entries.</summary>
+    public int SmallEntryBytes { get; init; }
+
     /// <summary>Appends without a takeover, sometimes at an expected index.</summary>
     public async Task AppendAsync()
     {
@@ -114,7 +117,7 @@ internal sealed class LogWorkload(Log log, LogJudge judge, SimulationRandom rand
 
     private async Task AppendAsync(Func<Guid> writer, long? index, Func<LogBatch, Task<AppendResult>> append)
     {
-        var size = random.Chance(LargeBatches) ? 200 : 8;
+        var size = random.Chance(LargeBatches) ? 200 : SmallEntryBytes;
         var entries = Enumerable.Range(0, random.Between(1, 3)).Select(_ => new byte[size]).ToArray();
         Array.ForEach(entries, random.NextBytes);
         var batch = new LogBatch(random.NextGuid(), [.. entries.Select(static entry => (ReadOnlyMemory<byte>)entry)]);

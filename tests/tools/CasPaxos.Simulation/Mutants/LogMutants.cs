@@ -6,6 +6,7 @@ internal static class LogMutants
     private const string Register = "logs/RootRegister.cs";
     private const string Content = "logs/ContentRules.cs";
     private const string Writer = "logs/WriterRules.cs";
+    private const string Reserving = "logs/ReservingUploader.cs";
     private const string Reader = "logs/EntryReader.cs";
 
     public static readonly Mutant[] All =
@@ -108,6 +109,25 @@ internal static class LogMutants
             "log-commits-cancelled-upload",
             "An upload is committed after the collector has cancelled it.",
             new Patch("logs/Uploader.cs", "(ContentRules.IsPending(root!, id)", "(true")),
+        new(
+            "log-reservation-used-twice",
+            "A writer keeps a reservation into which it has uploaded.",
+            new Patch(Reserving, "Interlocked.Exchange(ref _reserved, null)", "_reserved")),
+        new(
+            "log-reserves-before-commit",
+            "A writer uses a reservation whose announcement is not known to be applied.",
+            new Patch(
+                Reserving,
+                "ContentRules.Announce(after, next, chunks, context.UtcNow)",
+                "(after = ContentRules.Announce(after, next, chunks, context.UtcNow), " +
+                "_reserved = after.Uploads[^1]).Item1")),
+        new(
+            "log-reservation-ends-early",
+            "A reservation ends before its batch is appended, so a trim to that batch releases its chunks.",
+            new Patch(
+                Reserving,
+                "change.Apply(before, content)",
+                "change.Apply(ContentRules.EndReservation(before, reserved?.Id ?? default), content)")),
         new(
             "log-gap-is-end",
             "A reader takes missing segments for the end of the log.",

@@ -1,0 +1,135 @@
+using CasPaxos.Logs.Rules;
+using CasPaxos.Registers.Maintenance;
+using CasPaxos.Roots;
+using CasPaxos.Testing;
+using static CasPaxos.Logs.Tests.Logs.MemoryLogs;
+
+namespace CasPaxos.Logs.Tests.Logs;
+
+/// <summary>The commit of an uploaded batch announces the next one, as in the queues of streams.</summary>
+public sealed class ReservationTests
+{
+    private const int Small = 1000;
+    private const int Medium = 100_000;
+    private const int Large = 200_000;
+
+    private readonly MemoryLogs _cluster = new();
+    private readonly Calendar _time = new();
+    private readonly Log _log;
+    private LogWriter? _writer;
+
+    public ReservationTests() =>
+        _log = new LogClient(_cluster.NewRegisters(_time), new() { ReservesUploads = true }).GetLog("log");
+
+    private LogRoot Root => _writer!.State!.Root;
+
+    [Fact]
+    public async Task A_busy_writer_changes_the_root_once_for_a_batch_and_sends_each_byte_once()
+    {
+        int[] sizes = [Large, Large, Medium, Medium, 450_000, Large, 900_000, Medium];
+        await AppendAsync(sizes[0]);
+        var changes = Root.Changes;
+
+        await AppendAsync(sizes[1..]);
+
+        Assert.Equal(sizes.Length - 1, Root.Changes - changes);
+        Assert.All(_cluster.Acceptors, acceptor => Assert.InRange(acceptor.Counts.Bytes, 0, sizes.Sum() * 1.05));
+        Assert.Equal(Numbers(0, sizes.Length), await TextsAsync(_cluster.Open()));
+    }
+
+    [Fact]
+    public async Task A_writer_returns_to_one_round_when_its_batches_fit_into_the_root_again()
+    {
+        Assert.Equal([false, true], await AppendAsync(Medium, Large));
+
+        Assert.Equal([true, true, true, true, false], await AppendAsync(Medium, Medium, Medium, Medium, Medium));
+        Assert.Equal([true, false, false], await AppendAsync(Large, Small, Medium));
+        Assert.Empty(Root.Uploads);
+    }
+
+    [Theory]
+    [InlineData(Medium, 2, false, 1)]
+    [InlineData(Large, 2, true, 1)]
+    [InlineData(Large, 3600, true, 2)]
+    [InlineData((ReservationRules.ChunksMax * Manifest.ChunkBytes) + 1, 0, true, 2)]
+    public async Task A_batch_takes_a_reservation_only_if_its_size_and_the_pause_allow(
+        int bytes, int pauseSeconds, bool isUploaded, int changes)
+    {
+        await AppendAsync(Large);
+        var before = Root.Changes;
+        _time.Now += TimeSpan.FromSeconds(pauseSeconds);
+
+        Assert.Equal([isUploaded], await AppendAsync(bytes));
+
+        Assert.Equal(changes, Root.Changes - before);
+        Assert.Equal(1 + (isUploaded ? Manifest.CountOf(bytes) : 0), await CountChunksAsync());
+        Assert.Equal(Numbers(0, 2), await TextsAsync(_cluster.Open()));
+    }
+
+    [Fact]
+    public async Task Rule_40_A_batch_is_uploaded_again_if_its_reservation_has_ended()
+    {
+        await AppendAsync(Large);
+        var ended = Root.Uploads.Single().Chunks!.Value;
+        _writer = await _log.TakeOverAsync();
+
+        await AppendAsync(Large);
+
+        Assert.True(Root.Tail[^1].Content.Manifest?.First > ended.Last);
+        await Eventually.ReachedAsync(CountChunksAsync, static chunks => chunks == 2);
+        Assert.Equal(Numbers(0, 2), await TextsAsync(_cluster.Open()));
+    }
+
+    [Fact]
+    public async Task Rule_40_A_trim_deletes_all_earlier_chunks_and_keeps_the_reservation()
+    {
+        await AppendAsync(Large, Medium, Small, Large);
+
+        await _log.TrimAsync(_writer!.State!, Root.Next);
+        await AppendAsync(Large);
+
+        await Eventually.ReachedAsync(CountChunksAsync, static chunks => chunks == 1);
+        Assert.Equal(["4"], await TextsAsync(_cluster.Open(), from: 4));
+    }
+
+    [Fact]
+    public async Task A_listing_ends_although_batches_leave_reserved_chunks_unused()
+    {
+        await AppendAsync(Large);
+        var lines = new List<ExportLine>();
+
+        await foreach (var page in Exporter.ReadAsync(_cluster.Registers, "", after: null, new Pace(_time)))
+        {
+            lines.AddRange(page);
+            await AppendAsync(Large, Small, Large);
+        }
+
+        Assert.NotNull(Assert.Single(lines, static line => line.Key == LogKeys.Of("log").Text).Value);
+        Assert.Single(Root.Chunks);
+    }
+
+    /// <summary>Appends one batch for each size. Returns for each whether it was uploaded.</summary>
+    private async Task<List<bool>> AppendAsync(params int[] sizes)
+    {
+        _writer ??= await _log.TakeOverAsync();
+        var uploaded = new List<bool>();
+        foreach (var bytes in sizes)
+        {
+            await _writer.AppendAsync(Numbered(Root.Next, bytes: bytes));
+            uploaded.Add(Root.Batches.Last().Content.Manifest is not null);
+        }
+
+        return uploaded;
+    }
+
+    private async Task<int> CountChunksAsync() => (await PartsAsync(_cluster.Registers, _log))
+        .Count(key => PartKeys.TryParse(key, out var part, out _) && part.Id == Root.ChunkId);
+
+    /// <summary>Its timers are real, but only a test changes the time of day.</summary>
+    private sealed class Calendar : TimeProvider
+    {
+        public DateTimeOffset Now { get; set; } = DateTimeOffset.UtcNow;
+
+        public override DateTimeOffset GetUtcNow() => Now;
+    }
+}
