@@ -214,7 +214,9 @@ internal sealed class Events(Cluster cluster, Load load, Audit audit, Random ran
     {
         var worker = cluster.Silos[Cluster.Worker];
         await worker.PostAsync("slow/true");
+        var began = load.Now;
         await load.SpreadAsync(Kind.Parcel, count: 3600, callers: 12);
+        Console.WriteLine($"  The backlog is published after {(load.Now - began).TotalSeconds:F1} s.");
 
         // A worker that has run out of memory starts again without the delay.
         await worker.PostAsync("slow/false").ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
