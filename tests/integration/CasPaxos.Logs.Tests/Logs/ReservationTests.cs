@@ -81,7 +81,7 @@ public sealed class ReservationTests
     }
 
     [Fact]
-    public async Task Rule_40_A_trim_deletes_all_earlier_chunks_and_keeps_the_reservation()
+    public async Task Rule_40_An_unused_reservation_does_not_keep_later_chunks_from_being_trimmed()
     {
         await AppendAsync(Large, Medium, Small, Large);
 
