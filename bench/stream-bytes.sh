@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Measures what a byte of a busy stream costs, beside Orleans' ADO.NET streams. It runs `bench/orleans stream-bytes` with
-# its arguments, on a disk and a network of its own, so that other programs do not count. It needs root and a Release build.
+# Measures what a byte of a busy stream costs, beside Orleans' ADO.NET streams. It runs `bench/orleans stream-bytes`
+# with its arguments, on a disk and a network of its own, so that other programs do not count. It needs root, PostgreSQL
+# and a Release build.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -8,7 +9,8 @@ if [ -z "${BENCH_FOLDER:-}" ]; then
     BENCH_FOLDER=$(mktemp -d)
     export BENCH_FOLDER
     trap 'rm -rf "$BENCH_FOLDER"' EXIT
-    unshare --ipc --net --pid --kill-child --mount-proc bench/stream-bytes.sh "$@" # Its processes and mounts end with it.
+    # Its processes and mounts end with it.
+    unshare --ipc --net --pid --kill-child --mount-proc bench/stream-bytes.sh "$@"
     exit
 fi
 

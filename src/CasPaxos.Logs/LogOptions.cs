@@ -20,7 +20,7 @@ public sealed class LogOptions
     /// </summary>
     public int InlineBytesMax { get; set; } = 128 * 1024;
 
-    /// <summary>True if exclusive writers expect a large batch to be followed by more, as those of streams do.</summary>
+    /// <summary>True if exclusive writers expect a large batch to be followed by more, as in streams.</summary>
     internal bool ReservesUploads { get; set; }
 
     /// <summary>Returns a copy that the caller cannot change.</summary>
