@@ -12,29 +12,14 @@ internal static class CpuTimes
     /// The name of each group, and its members. A member is the id of a process, or the data folder of a PostgreSQL
     /// server. The processes of such a server are found by their working folder, which is the data folder.
     /// </param>
-    public static Dictionary<string, double> Read(IReadOnlyDictionary<string, string[]> groups)
-    {
-        var times = groups.Keys.ToDictionary(name => name, _ => 0.0);
-        foreach (var process in Directory.EnumerateDirectories("/proc"))
-        {
-            var id = Path.GetFileName(process);
-            if (!char.IsAsciiDigit(id[0]))
-            {
-                continue;
-            }
+    public static Dictionary<string, double> Read(IReadOnlyDictionary<string, string[]> groups) => groups.ToDictionary(
+        group => group.Key, group => Find(group.Value).Sum(id => Ticks($"/proc/{id}")) * 1e6 / TicksPerSecond);
 
-            var folder = WorkingFolder(process);
-            foreach (var (name, members) in groups)
-            {
-                if (members.Contains(id) || members.Contains(folder))
-                {
-                    times[name] += Ticks(process) * 1e6 / TicksPerSecond;
-                }
-            }
-        }
-
-        return times;
-    }
+    /// <summary>Returns the ids of the processes of a group.</summary>
+    public static IEnumerable<string> Find(string[] members) => Directory.EnumerateDirectories("/proc")
+        .Select(process => Path.GetFileName(process))
+        .Where(id => char.IsAsciiDigit(id[0])
+            && (members.Contains(id) || members.Contains(WorkingFolder($"/proc/{id}"))));
 
     private static long Ticks(string process)
     {

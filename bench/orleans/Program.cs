@@ -58,6 +58,7 @@ var root = new RootCommand("Benchmarks of the service on Orleans. Each command s
 
 root.Add(JournalsBench.Create(json));
 root.Add(GrainsCommand.Create(json));
+root.Add(QuietBench.CreateCommand(json));
 root.Add(CloudDiskBench.CreateCommand());
 
 var dimension = new Argument<Dimension>("dimension") { Description = "What grows." };

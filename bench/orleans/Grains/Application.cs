@@ -39,8 +39,7 @@ internal sealed class Application(GrainSystem system) : IAsyncDisposable
     /// <summary>True to give each node, or the one PostgreSQL server, a modelled disk.</summary>
     public bool HasCloudDisks { get; init; }
 
-    /// <summary>Transactions add work to each activation, so only the runs that need them have them.</summary>
-    public bool HasTransactions { get; init; }
+    public SiloExtras Extras { get; init; }
 
     public List<CloudDisk> Disks { get; } = [];
 
@@ -195,7 +194,7 @@ internal sealed class Application(GrainSystem system) : IAsyncDisposable
             _folder.PathOf($"silo-{i}.log"),
             [
                 "dotnet", "exec", typeof(Application).Assembly.Location, ApplicationSilo.Command, $"{system}",
-                $"{port}", $"{gateway}", $"{primary}", $"{HasTransactions}", .. place,
+                $"{port}", $"{gateway}", $"{primary}", $"{Extras}", .. place,
             ],
             HasNodes && HasCloudDisks ? Disks[i].EnvironmentFor(place[0]) : null);
         silo.Start();
@@ -214,6 +213,12 @@ internal sealed class Application(GrainSystem system) : IAsyncDisposable
                     Settings = HasCloudDisks ? new(PostgresDefaults) { ["shared_buffers"] = "16MB" } : PostgresDefaults,
                     Disk = Disks.SingleOrDefault(),
                 });
+                if (Extras.HasFlag(SiloExtras.Cluster))
+                {
+                    await GrainSilo.CreateTablesAsync(_postgres.ConnectionString(), ApplicationSilo.Membership);
+                    await GrainSilo.CreateTablesAsync(_postgres.ConnectionString(), ApplicationSilo.Reminders);
+                }
+
                 return await GrainSilo.CreateTablesAsync(_postgres.ConnectionString());
             case GrainSystem.AdoNet3:
                 _replicated = await ReplicatedServer.StartAsync(PostgresDefaults);

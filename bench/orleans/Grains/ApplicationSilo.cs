@@ -6,6 +6,7 @@ using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Npgsql;
 using Orleans.Storage;
 
 namespace CasPaxos.Bench;
@@ -53,11 +54,27 @@ internal enum GrainSystem
     PostgresDirect,
 }
 
+/// <summary>What a silo has besides its storage. Each adds work, so only the runs that need it have it.</summary>
+[Flags]
+internal enum SiloExtras
+{
+    None = 0,
+    Transactions = 1,
+
+    /// <summary>Beside <see cref="GrainSystem.AdoNet"/>, the membership and the reminders in its server.</summary>
+    Cluster = 2,
+
+    /// <summary>A stream provider: ours with a register service, otherwise Orleans' in memory.</summary>
+    Streams = 4,
+}
+
 /// <summary>A silo of an ordinary application, with default settings, in a process of this program.</summary>
 internal static class ApplicationSilo
 {
     public const string Command = "application-silo";
     public const string Started = "The silo has started.";
+    public const string Membership = "clustering";
+    public const string Reminders = "reminders";
 
     public static bool HasNodes(GrainSystem system) =>
         system is GrainSystem.Nodes or GrainSystem.Binary or GrainSystem.Unguarded;
@@ -72,13 +89,15 @@ internal static class ApplicationSilo
 
     /// <summary>Runs the silo until the process is killed.</summary>
     /// <param name="arguments">
-    /// The system, the ports of the silo, of its gateway and of the first silo, whether it has transactions, and then
-    /// the place of the states: a connection string, or the data directory, the own address and those of all nodes.
+    /// The system, the ports of the silo, of its gateway and of the first silo, its extras, and then the place of the
+    /// states: a connection string, or the data directory, the own address and those of all nodes.
     /// With replicas in databases, it is the number of the silo and the connection strings of all.
     /// </param>
     public static async Task RunAsync(string[] arguments)
     {
-        var system = Enum.Parse<GrainSystem>(arguments[0]);
+        ThrownExceptions.Watch();
+        var (system, extras) = (Enum.Parse<GrainSystem>(arguments[0]), Enum.Parse<SiloExtras>(arguments[4]));
+        var hasService = HasNodes(system) || system is GrainSystem.MariaDbReplicas or GrainSystem.PostgresReplicas;
         var ports = Array.ConvertAll(arguments[1..4], port => int.Parse(port, CultureInfo.InvariantCulture));
         using var host = new HostBuilder()
             .ConfigureLogging(logging => logging.AddSimpleConsole(console => console.TimestampFormat = "HH:mm:ss ")
@@ -86,22 +105,40 @@ internal static class ApplicationSilo
             .UseOrleans(silo =>
             {
                 silo.ConfigureEndpoints(IPAddress.Loopback, ports[0], ports[1]);
-                if (bool.Parse(arguments[4]))
+                if (extras.HasFlag(SiloExtras.Transactions))
                 {
                     silo.UseTransactions();
                 }
 
-                if (!HasNodes(system) && system is not (GrainSystem.MariaDbReplicas or GrainSystem.PostgresReplicas))
+                if (system == GrainSystem.AdoNet && extras.HasFlag(SiloExtras.Cluster))
+                {
+                    UseAdoNetCluster(silo, arguments[5]);
+                }
+                else if (!hasService)
                 {
                     silo.UseDevelopmentClustering(new IPEndPoint(IPAddress.Loopback, ports[2]));
                 }
 
                 AddStorage(silo, system, arguments[5..]);
+                if (extras.HasFlag(SiloExtras.Streams))
+                {
+                    _ = hasService
+                        ? silo.AddCasPaxosStreams("events")
+                        : silo.AddMemoryStreams("events").AddMemoryGrainStorage("PubSubStore");
+                }
             })
             .Build();
         await host.StartAsync();
         Console.WriteLine(Started);
         await host.WaitForShutdownAsync();
+    }
+
+    private static void UseAdoNetCluster(ISiloBuilder silo, string storage)
+    {
+        silo.UseAdoNetClustering(one => (one.Invariant, one.ConnectionString) = ("Npgsql", Beside(Membership)))
+            .UseAdoNetReminderService(one => (one.Invariant, one.ConnectionString) = ("Npgsql", Beside(Reminders)));
+
+        string Beside(string name) => new NpgsqlConnectionStringBuilder(storage) { Database = name }.ToString();
     }
 
     private static void AddStorage(ISiloBuilder silo, GrainSystem system, string[] place)

@@ -94,7 +94,9 @@ internal sealed class GrainsBench(JsonLines json)
         {
             var application = new Application(system)
             {
-                HasTransactions = Workloads.Any(static name => name.StartsWith("transfer", StringComparison.Ordinal)),
+                Extras = Workloads.Any(static name => name.StartsWith("transfer", StringComparison.Ordinal))
+                    ? SiloExtras.Transactions
+                    : SiloExtras.None,
             };
             _applications.Add(application);
             await application.StartAsync();

@@ -45,6 +45,6 @@ internal static class GrainsCommand
         return command;
     }
 
-    private static Option<T[]> Several<T>(string name, string description, T[] all) =>
+    public static Option<T[]> Several<T>(string name, string description, T[] all) =>
         new(name) { Description = description, DefaultValueFactory = _ => all, AllowMultipleArgumentsPerToken = true };
 }
