@@ -12,14 +12,18 @@ namespace CasPaxos.Registers;
 internal sealed class Lister(RegisterClient client)
 {
     private const int ScanGrowth = 32;
+    private const int LingeringMax = 4;
 
-    /// <summary>How long to wait for further wanted slots after a quorum has answered.</summary>
+    /// <summary>How long to wait for further slots after a quorum has answered.</summary>
     private static readonly TimeSpan StragglersMax = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// By team, so that the listings of a silent team keep no others waiting. -1 is for those of several.
     /// </summary>
     private readonly ConcurrentDictionary<int, ScanQueue> _scans = new();
+
+    /// <summary>How many scans have their pages, and still wait for a slot.</summary>
+    private int _lingering;
 
     /// <inheritdoc cref="RegisterClient.ListAsync"/>
     public async Task<RegisterPage> ListAsync(ListQuery query, CancellationToken cancellationToken)
@@ -225,9 +229,10 @@ internal sealed class Lister(RegisterClient client)
         var scope = new ScanScope(configuration, query);
         var request = scope.Request;
         awaited = awaited.Intersect(scope.Slots);
-        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        using var deadline = client.RunningTime.CreateDetachedTimer(
-            static source => ((CancellationTokenSource)source!).Cancel(), cancellation, time, Timeout.InfiniteTimeSpan);
+        var cancellation = new CancellationTokenSource(); // It outlives this call, and holds nothing to dispose of.
+        using var link = cancellationToken.UnsafeRegister(Cancel, cancellation);
+        using var deadline =
+            client.RunningTime.CreateDetachedTimer(Cancel, cancellation, time, Timeout.InfiniteTimeSpan);
         var queues = client.Configurations.QueuesOf(scope.Slots).ToArray();
         var scans = Array.ConvertAll(queues, queue => queue.Acceptor.ScanAsync(request, cancellation.Token));
         var pages = new Dictionary<int, ScanPage>();
@@ -252,7 +257,7 @@ internal sealed class Lister(RegisterClient client)
             {
                 if (awaited == default)
                 {
-                    await Surroundings.CancelAsync(cancellation); // The other pages are not needed.
+                    _ = Detached.Start(() => GiveUpAsync(Task.WhenAll(scans), cancellation));
                     return scope.Combine(answered, pages);
                 }
 
@@ -273,4 +278,22 @@ internal sealed class Lister(RegisterClient client)
                 mayHaveTakenEffect: false,
                 failures.FirstOrDefault());
     }
+
+    /// <summary>
+    /// Ends the scans whose pages are not needed. One slot always answers last, and to cancel it at once would throw
+    /// exceptions at each listing. Only a few scans may linger, so that they do not pile up at a slow slot.
+    /// </summary>
+    private async Task GiveUpAsync(Task scans, CancellationTokenSource cancellation)
+    {
+        if (Interlocked.Increment(ref _lingering) <= LingeringMax)
+        {
+            await scans.WaitAsync(StragglersMax, client.RunningTime).ConfigureAwait(Surroundings.AnyOutcome);
+        }
+
+        Interlocked.Decrement(ref _lingering);
+        await Surroundings.CancelAsync(cancellation);
+        await scans.ConfigureAwait(Surroundings.AnyOutcome);
+    }
+
+    private static void Cancel(object? source) => ((CancellationTokenSource)source!).Cancel();
 }

@@ -95,7 +95,6 @@ internal static class ApplicationSilo
     /// </param>
     public static async Task RunAsync(string[] arguments)
     {
-        ThrownExceptions.Watch();
         var (system, extras) = (Enum.Parse<GrainSystem>(arguments[0]), Enum.Parse<SiloExtras>(arguments[4]));
         var hasService = HasNodes(system) || system is GrainSystem.MariaDbReplicas or GrainSystem.PostgresReplicas;
         var ports = Array.ConvertAll(arguments[1..4], port => int.Parse(port, CultureInfo.InvariantCulture));
@@ -105,6 +104,7 @@ internal static class ApplicationSilo
             .UseOrleans(silo =>
             {
                 silo.ConfigureEndpoints(IPAddress.Loopback, ports[0], ports[1]);
+                silo.Services.AddSingleton<ThrownExceptions>();
                 if (extras.HasFlag(SiloExtras.Transactions))
                 {
                     silo.UseTransactions();

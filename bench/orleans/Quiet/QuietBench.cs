@@ -11,6 +11,9 @@ internal enum QuietLoad
     /// <summary>A few writes of grains.</summary>
     Writes,
 
+    /// <summary>Nothing again, when the writes have filled the logs, which are then reused.</summary>
+    Later,
+
     /// <summary>Nothing, with a stream provider too.</summary>
     Streams,
 }
@@ -74,7 +77,7 @@ internal sealed class QuietBench(TimeSpan warmUp, TimeSpan window, int runs)
         await Task.Delay(warmUp);
         foreach (var load in loads)
         {
-            for (var i = 0; load == QuietLoad.Writes && i < FirstWrites; i++)
+            while (load is QuietLoad.Writes or QuietLoad.Later && written < FirstWrites)
             {
                 await WriteAsync();
             }

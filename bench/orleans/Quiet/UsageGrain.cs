@@ -27,7 +27,7 @@ public sealed record Usage(
     [property: Id(1)] long AllocatedBytes,
     [property: Id(2)] Dictionary<string, long> Exceptions);
 
-internal sealed class UsageGrain : Grain, IUsageGrain
+internal sealed class UsageGrain(ThrownExceptions thrown) : Grain, IUsageGrain
 {
     /// <summary>The length of Linux's <c>struct rusage</c>, and the place of <c>ru_nvcsw</c> in it.</summary>
     private const int UsageFields = 18, VoluntarySwitches = 16;
@@ -59,7 +59,7 @@ internal sealed class UsageGrain : Grain, IUsageGrain
         var usage = new long[UsageFields]; // Unlike the files in /proc, it includes the threads that have ended.
         _ = ReadUsage(who: 0, usage);
         return Task.FromResult(
-            new Usage(usage[VoluntarySwitches], GC.GetTotalAllocatedBytes(precise: true), ThrownExceptions.Take()));
+            new Usage(usage[VoluntarySwitches], GC.GetTotalAllocatedBytes(precise: true), thrown.Take()));
     }
 
     public Task<long> MeasureHeapAsync() => Task.FromResult(GC.GetTotalMemory(forceFullCollection: true));

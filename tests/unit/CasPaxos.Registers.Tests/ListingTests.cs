@@ -1,5 +1,6 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Registers.Acceptors;
+using Microsoft.Extensions.Time.Testing;
 using static CasPaxos.Registers.Tests.RegisterClientTests;
 
 namespace CasPaxos.Registers.Tests;
@@ -211,6 +212,35 @@ public sealed class ListingTests
     }
 
     [Fact]
+    public async Task The_last_slot_of_a_listing_is_cancelled_only_if_it_stays_silent()
+    {
+        var (cluster, time) = (new Cluster(), new FakeTimeProvider());
+        var silent = new SilentScans();
+        var client = new RegisterClient(cluster.Configuration, [.. cluster.Acceptors[..2], silent], time: time);
+
+        await client.ListAsync("");
+
+        Assert.False(Assert.Single(silent.Tokens).IsCancellationRequested);
+        time.Advance(TimeSpan.FromSeconds(1));
+        await Assert.ThrowsAsync<TaskCanceledException>(() => Task.Delay(TimeSpan.FromMinutes(3), silent.Tokens[0]));
+    }
+
+    [Fact]
+    public async Task Scans_do_not_pile_up_at_a_silent_slot()
+    {
+        var (cluster, silent) = (new Cluster(), new SilentScans());
+        var client = new RegisterClient(
+            cluster.Configuration, [.. cluster.Acceptors[..2], silent], time: new FakeTimeProvider());
+
+        for (var i = 0; i < 20; i++)
+        {
+            await client.ListAsync("");
+        }
+
+        Assert.InRange(silent.Tokens.Count(static token => !token.IsCancellationRequested), 1, 4);
+    }
+
+    [Fact]
     public async Task Listing_without_a_quorum_says_so()
     {
         var cluster = new Cluster();
@@ -219,5 +249,20 @@ public sealed class ListingTests
         var exception = await Assert.ThrowsAsync<AcceptorUnavailableException>(() => cluster.Client().ListAsync(""));
 
         Assert.Contains("1 of the 2 needed", exception.Message, StringComparison.Ordinal);
+    }
+
+    private sealed class SilentScans : IAcceptor
+    {
+        public List<CancellationToken> Tokens { get; } = [];
+
+        public Task<IReadOnlyList<AcceptorReply>> AskAsync(
+            IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken) =>
+            throw new NotSupportedException();
+
+        public Task<ScanPage> ScanAsync(ScanRequest request, CancellationToken cancellationToken)
+        {
+            Tokens.Add(cancellationToken);
+            return new TaskCompletionSource<ScanPage>().Task.WaitAsync(cancellationToken);
+        }
     }
 }
