@@ -105,7 +105,7 @@ internal sealed class PeerSession : IDisposable
             }
         }
 
-        Dispose();
+        _ = Detached.Start(FinishAsync);
     }
 
     /// <summary>Admits no further callers, and closes the session after the last one has left.</summary>
@@ -120,7 +120,7 @@ internal sealed class PeerSession : IDisposable
             }
         }
 
-        Dispose();
+        _ = Detached.Start(FinishAsync);
     }
 
     /// <summary>Sends a request, and waits for the whole answer. Only for admitted callers.</summary>
@@ -265,6 +265,23 @@ internal sealed class PeerSession : IDisposable
         try
         {
             await _conversation.WriteAsync(request);
+        }
+        catch (Exception failure)
+        {
+            Break(failure);
+        }
+    }
+
+    /// <summary>
+    /// Asks the node to end the session, which <see cref="ReceiveAsync"/> then notices. To cancel the call would throw
+    /// exceptions on both sides. Does not throw.
+    /// </summary>
+    private async Task FinishAsync()
+    {
+        try
+        {
+            await _conversation.Turn.WaitAsync(_end.Token);
+            await _call.RequestStream.CompleteAsync();
         }
         catch (Exception failure)
         {
