@@ -8,6 +8,16 @@ using static CasPaxos.Orleans.OrleansInternals;
 
 namespace CasPaxos.Orleans;
 
+/// <summary>
+/// An incoming filter that its grains can apply themselves. With any filter of the silo, Orleans takes a slower path for
+/// the calls of all grains. Beside other filters it stays, so that their order does not change.
+/// </summary>
+internal interface IMovableFilter
+{
+    /// <summary>Returns true if its grains apply it from now on, and no other call needs it.</summary>
+    bool TryMoveToGrains();
+}
+
 /// <summary>Leads the <see cref="OwnCalls"/> past the application's call filters on a silo.</summary>
 /// <remarks>
 /// It wraps the incoming filters in Orleans' own list. The services cannot be wrapped instead, because the application
@@ -33,6 +43,11 @@ internal sealed class FilterBypass(IServiceProvider services) : ILifecyclePartic
         var runtime = typeof(Silo).Assembly.GetType(Calls.Client);
         var filters = runtime?.GetField(Calls.IncomingFilters, BindingFlags.NonPublic | BindingFlags.Instance)
             ?.GetValue(services.GetRequiredService(runtime)) as List<IIncomingGrainCallFilter> ?? [];
+        if (filters is [IMovableFilter only] && only.TryMoveToGrains())
+        {
+            filters.Clear();
+        }
+
         for (var place = 0; place < filters.Count; place++)
         {
             if (filters[place] is not IOwnCallFilter and var filter)

@@ -2,6 +2,7 @@ using CasPaxos.Orleans.Acceptors;
 using CasPaxos.Orleans.Connections;
 using CasPaxos.Orleans.Coordinating;
 using CasPaxos.Orleans.Filters;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
@@ -13,14 +14,15 @@ namespace CasPaxos.Orleans.Access;
 /// responsibility, unless <see cref="ConnectionGuardOptions.OnlyRegisters"/> is set.
 /// </summary>
 /// <remarks>
-/// Each call of each grain of the silo passes through every filter, so there is only this one. If a sender is forged,
-/// the incarnation in every batch still protects the acceptors.
+/// Each call of each grain of the silo passes through every filter, so there is only this one, and it moves to the
+/// grains of the service if it can. If a sender is forged, the incarnation in every batch still protects the acceptors.
 /// </remarks>
 internal sealed partial class AccessFilter(
     AccessControl access,
     IClientConnections connections,
     IOptions<ConnectionGuardOptions> options,
-    ILogger<AccessFilter> logger) : IIncomingGrainCallFilter, IOwnCallFilter
+    IServiceProvider services,
+    ILogger<AccessFilter> logger) : IIncomingGrainCallFilter, IOwnCallFilter, IMovableFilter
 {
     /// <summary>
     /// What clients call besides the methods of registers, by grain type and interface. They read the list of grain
@@ -36,9 +38,17 @@ internal sealed partial class AccessFilter(
     private static readonly Caller Silo = Caller.Anybody("a silo");
 
     private readonly bool _onlyRegisters = options.Value.OnlyRegisters;
+    private volatile bool _hasMoved;
 
     /// <summary>The caller of the service grain's current call. The grain checks its rights for each key.</summary>
     public static Caller Caller => Current.Value ?? throw new UnauthorizedAccessException("The caller is unknown.");
+
+    public bool TryMoveToGrains() => _hasMoved = !_onlyRegisters
+        && !services.GetRequiredService<IClusterManifestProvider>().LocalGrainManifest.Grains.Values
+            .Any(static grain => grain.Properties.ContainsKey(ActivationLocks.Property));
+
+    /// <summary>Each grain of the service passes all its calls through this.</summary>
+    public Task InvokeAtGrain(IIncomingGrainCallContext context) => _hasMoved ? Invoke(context) : context.Invoke();
 
     public Task Invoke(IIncomingGrainCallContext context)
     {

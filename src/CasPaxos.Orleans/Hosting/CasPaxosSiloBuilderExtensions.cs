@@ -95,7 +95,6 @@ public static class CasPaxosSiloBuilderExtensions
         AddCoordination(services);
         services.AddPlacementDirector<AcceptorPlacement, AcceptorPlacementDirector>();
         ServiceGrains.AddTo(services);
-        builder.AddIncomingGrainCallFilter<AccessFilter>();
         services.AddOptions<ConnectionGuardOptions>().Configure<IOptions<CasPaxosOptions>>(
             static (guard, registers) => (guard.ClusterSecrets, guard.GatewayConnectionsMax) =
                 (registers.Value.ClusterSecrets, registers.Value.GatewayConnectionsMax));

@@ -29,12 +29,17 @@ internal static class ServiceGrains
             ComputedDirectory.Name,
             static (provider, _) => ActivatorUtilities.CreateInstance<ComputedDirectory>(provider));
         services.AddSingleton<IGrainDirectoryResolver, ServiceDirectory>();
+        services.AddSingleton<AccessFilter>()
+            .AddSingleton<IIncomingGrainCallFilter>(static provider => provider.GetRequiredService<AccessFilter>());
     }
 
     [GrainType("caspaxos.acceptor")]
     private sealed class AcceptorGrain(
-        RegisterHost stores, LocalAcceptors local, AcceptorMap map, ILocalSiloDetails silo)
-        : Acceptors.AcceptorGrain(stores, local, map, silo);
+        RegisterHost stores, LocalAcceptors local, AcceptorMap map, ILocalSiloDetails silo, AccessFilter access)
+        : Acceptors.AcceptorGrain(stores, local, map, silo), IIncomingGrainCallFilter
+    {
+        public Task Invoke(IIncomingGrainCallContext context) => access.InvokeAtGrain(context);
+    }
 
     [GrainType(ServiceType)]
     private sealed class RegisterServiceGrain(
@@ -44,12 +49,21 @@ internal static class ServiceGrains
         ClientKeys keys,
         StoreProbes probes,
         ClusterMonitor monitor,
-        ServiceReporter reporter)
-        : Service.RegisterServiceGrain(registers, clients, watches, keys, probes, monitor, reporter);
+        ServiceReporter reporter,
+        AccessFilter access)
+        : Service.RegisterServiceGrain(registers, clients, watches, keys, probes, monitor, reporter),
+            IIncomingGrainCallFilter
+    {
+        public Task Invoke(IIncomingGrainCallContext context) => access.InvokeAtGrain(context);
+    }
 
     [GrainType(Service.StoreProbeGrain.Name)]
-    private sealed class StoreProbeGrain(RegisterHost stores, ClusterMonitor monitor, ILocalSiloDetails silo)
-        : Service.StoreProbeGrain(stores, monitor, silo);
+    private sealed class StoreProbeGrain(
+        RegisterHost stores, ClusterMonitor monitor, ILocalSiloDetails silo, AccessFilter access)
+        : Service.StoreProbeGrain(stores, monitor, silo), IIncomingGrainCallFilter
+    {
+        public Task Invoke(IIncomingGrainCallContext context) => access.InvokeAtGrain(context);
+    }
 
     /// <summary>
     /// Gives the service grain its directory. An attribute would name it to all silos, and the gateway of a silo

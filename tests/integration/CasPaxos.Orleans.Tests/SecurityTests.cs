@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Reflection;
 using CasPaxos.Orleans.Acceptors;
 using CasPaxos.Orleans.Filters;
 using CasPaxos.Orleans.Wire;
@@ -23,6 +24,19 @@ public sealed class SecurityTests(ServiceCluster service) : IClassFixture<Servic
         await Assert.ThrowsAsync<UnauthorizedAccessException>(() => acceptor.AskAsync(Nonce, Read(incarnation)));
         await Assert.ThrowsAsync<UnauthorizedAccessException>(
             () => acceptor.ScanAsync(Nonce, new ScanRequestMessage(incarnation, 1, "", null, 10, null, false)));
+    }
+
+    [SkippableFact]
+    public void The_calls_of_other_grains_pass_no_filter_for_these_checks()
+    {
+        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        var runtime = typeof(global::Orleans.Runtime.Silo).Assembly.GetType(OrleansInternals.Calls.Client)!;
+
+        var filters = runtime
+            .GetField(OrleansInternals.Calls.IncomingFilters, BindingFlags.NonPublic | BindingFlags.Instance)!
+            .GetValue(service.OneSilo.GetRequiredService(runtime));
+
+        Assert.Empty(Assert.IsType<List<IIncomingGrainCallFilter>>(filters));
     }
 
     [SkippableFact]
