@@ -39,7 +39,8 @@ internal sealed class ServedStore
             return [];
         }
 
-        var replies = await (_unqueued?.AskAsync(calls) ?? EnqueueAsync(_queue!, calls)).ConfigureAwait(false);
+        // It stays on the grain's scheduler. To leave it and to come back would cost two changes of threads.
+        var replies = await (_unqueued?.AskAsync(calls) ?? EnqueueAsync(_queue!, calls));
         Notices.Post(calls, replies);
         return replies;
     }

@@ -24,7 +24,7 @@ internal sealed class UnqueuedStore(int slot, IAcceptor store, RegisterClientOpt
         _telemetry.Sent(TagsOf(calls[0].Request), calls.Count);
         try
         {
-            var replies = await store.AskAsync(calls, CancellationToken.None).ConfigureAwait(false);
+            var replies = await store.AskAsync(calls, CancellationToken.None);
             _telemetry.Answered(TagsOf(calls[0].Request), began, answered: true);
             return replies as AcceptorReply[] ?? [.. replies];
         }
