@@ -43,6 +43,17 @@ public sealed class TemplateTests
             await File.ReadAllTextAsync(Path.Combine(folder, "Container.targets")));
     }
 
+    [Fact]
+    public async Task The_application_is_precompiled_for_a_named_platform_and_otherwise_stays_portable()
+    {
+        await using var shell = PageShell.OfNewUser(packages: "");
+        await RunAsync(shell, $"dotnet new install '{Source}' && dotnet new caspaxos -o '{Name}' && cd '{Name}'");
+        var ask = $"dotnet msbuild '{Name}.csproj' -p:_IsPublishing=true -getProperty:PublishReadyToRun";
+
+        Assert.Equal("true", (await RunAsync(shell, $"{ask} -p:RuntimeIdentifier=linux-arm64")).Trim());
+        Assert.Equal("", (await RunAsync(shell, ask)).Trim());
+    }
+
     [SkippableFact]
     [Trait("Category", "Slow")]
     public async Task The_application_keeps_its_data_passes_its_test_and_runs_on_Windows_and_in_production()
