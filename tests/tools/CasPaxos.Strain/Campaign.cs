@@ -13,6 +13,9 @@ internal sealed class Campaign(string folder, Backing ours, string? release, int
 {
     public bool ExemptsCasPaxos { get; init; }
 
+    /// <summary>How often each event runs on each system, with the same seed.</summary>
+    public int Runs { get; init; } = 1;
+
     /// <returns>True if the judge has found no problem.</returns>
     public async Task<bool> RunAsync(StrainEvent[] events, Backing[] systems)
     {
@@ -24,34 +27,56 @@ internal sealed class Campaign(string folder, Backing ours, string? release, int
                 continue;
             }
 
-            foreach (var system in systems)
+            for (var run = 0; run < Runs; run++)
             {
-                await RunAsync(what, system);
+                foreach (var system in systems)
+                {
+                    await RunAsync(what, system, run);
+                }
             }
         }
 
         Console.WriteLine($"\nSeed {seed}. Each cell has the figure of {NameOf(ours)}, and then that of the control.");
-        Console.WriteLine("| event | lost writes | failed calls | answered calls | seconds to recover |");
-        Console.WriteLine("| --- | --- | --- | --- | --- |");
+        Console.WriteLine(
+            "| event | lost writes | failed calls | answered calls | seconds to recover | its own seconds | ratio |");
+        Console.WriteLine("| --- | --- | --- | --- | --- | --- | --- |");
         List<string> problems = [];
         foreach (var what in events)
         {
-            Result?[] both = [Read(what, ours), Read(what, Backing.Control)];
-            string Cell(Func<Result, string> show) =>
-                string.Join("; ", both.Select(one => one is null ? "–" : show(one)));
-            Console.WriteLine(
-                $"| {what} | {Cell(one => $"{one.Lost:N0}")} | {Cell(one => $"{one.Failed:N0}")} | " +
-                $"{Cell(one => $"{one.Answered:N0}")} | {Cell(one => one.Recovery is { } s ? $"{s:F0}" : "never")} |");
-            if (both is [{ } result, var control])
-            {
-                problems.AddRange(Judge.FindProblems(result, control).Select(problem => $"{what}: {problem}"));
-            }
+            var (own, control) = (Read(what, ours), Read(what, Backing.Control));
+            PrintRow(what, [own, control]);
+            problems.AddRange(own
+                .SelectMany((result, run) => Judge.FindProblems(result, control.ElementAtOrDefault(run)))
+                .Select(problem => $"{what}: {problem}"));
         }
 
         problems.ForEach(static problem => Console.WriteLine($"FAILED  {problem}."));
         Console.WriteLine($"{problems.Count} problems. The silos' logs are in artifacts/strain.");
         return problems is [];
     }
+
+    /// <summary>Prints the medians of the runs, but the sum of the lost writes.</summary>
+    private static void PrintRow(StrainEvent what, List<Result>[] both)
+    {
+        var seconds = Array.ConvertAll(both, runs => Median(runs, static one => one.Seconds));
+        string[] cells =
+        [
+            Cell(runs => $"{runs.Sum(static one => one.Lost):N0}"),
+            Cell(runs => $"{Median(runs, static one => one.Failed):N0}"),
+            Cell(runs => $"{Median(runs, static one => one.Answered):N0}"),
+            Cell(runs => Median(runs, static one => one.Recovery ?? double.PositiveInfinity) is var time
+                && double.IsFinite(time) ? $"{time:F0}" : "never"),
+            Cell(runs => $"{Median(runs, static one => one.Seconds):F0}"),
+            seconds is [> 0, > 0] ? $"{seconds[0] / seconds[1]:F2}" : "–",
+        ];
+        Console.WriteLine($"| {what} | {string.Join(" | ", cells)} |");
+
+        string Cell(Func<List<Result>, string> show) =>
+            string.Join("; ", both.Select(runs => runs is [] ? "–" : show(runs)));
+    }
+
+    private static double Median(List<Result> runs, Func<Result, double> figure) =>
+        runs.Select(figure).Order().ElementAtOrDefault(runs.Count / 2);
 
     private async Task<string?> FindSkipReasonAsync(StrainEvent what) => Events.MachinesOf(what) switch
     {
@@ -61,7 +86,7 @@ internal sealed class Campaign(string folder, Backing ours, string? release, int
         _ => null,
     };
 
-    private async Task RunAsync(StrainEvent what, Backing system)
+    private async Task RunAsync(StrainEvent what, Backing system, int run)
     {
         // The control runs the same program, but none of its code from our packages.
         var program = await Programs.BuildAsync(Path.Combine(folder, release ?? "current"), release);
@@ -74,16 +99,18 @@ internal sealed class Campaign(string folder, Backing ours, string? release, int
         Console.WriteLine(
             $"  {result.Answered} answered, {result.Failed} failed, {result.Lost} lost. " +
             (result.Recovery is { } seconds ? $"Recovered after {seconds:F1} s." : "Not recovered."));
-        await File.WriteAllTextAsync(PathOf(what, system), JsonSerializer.Serialize(result));
+        await File.WriteAllTextAsync(PathOf(what, system, run), JsonSerializer.Serialize(result));
     }
 
-    private Result? Read(StrainEvent what, Backing system) => File.Exists(PathOf(what, system))
-        ? JsonSerializer.Deserialize<Result>(File.ReadAllText(PathOf(what, system)))
-        : null;
+    private List<Result> Read(StrainEvent what, Backing system) =>
+    [
+        .. Enumerable.Range(0, Runs).Select(run => PathOf(what, system, run)).Where(File.Exists)
+            .Select(static path => JsonSerializer.Deserialize<Result>(File.ReadAllText(path))!),
+    ];
 
     private string NameOf(Backing system) =>
         system == Backing.Control || release is null ? $"{system}" : $"{system}-{release[..8]}";
 
-    private string PathOf(StrainEvent what, Backing system) =>
-        Path.Combine(folder, $"{what}-{NameOf(system)}-{seed}.json");
+    private string PathOf(StrainEvent what, Backing system, int run) =>
+        Path.Combine(folder, $"{what}-{NameOf(system)}-{seed}-{run}.json");
 }

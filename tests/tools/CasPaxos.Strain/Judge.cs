@@ -7,6 +7,9 @@ namespace CasPaxos.Strain;
 /// <param name="Recovery">The seconds until all was normal again; null if that has not happened.</param>
 internal sealed record Result(int Answered, int Failed, int Lost, double? Recovery)
 {
+    /// <summary>How long the event itself has taken.</summary>
+    public double Seconds { get; init; }
+
     /// <summary>The counts depend on the length of the run, which ends with the recovery.</summary>
     public double AnsweredShare => Answered == 0 ? 0 : (double)Answered / (Answered + Failed);
 }

@@ -37,11 +37,16 @@ var seed = new Option<int>("--seed")
     Description = "Chooses the victims and the times.",
     DefaultValueFactory = static _ => 1,
 };
+var runs = new Option<int>("--runs")
+{
+    Description = "Runs each event so often on each system, and shows the medians. The judge sees every run.",
+    DefaultValueFactory = static _ => 1,
+};
 var command = new RootCommand(
     "Runs one application with default settings on our packed packages and on Orleans' ADO.NET providers, under the " +
     "same events. The exit status is 1 if ours lose an acknowledged write, or are clearly worse.")
 {
-    events, store, only, keep, release, exempt, seed,
+    events, store, only, keep, release, exempt, seed, runs,
 };
 command.Validators.Add(parsed =>
 {
@@ -61,6 +66,7 @@ command.SetAction(async parsed =>
         parsed.GetValue(seed))
     {
         ExemptsCasPaxos = parsed.GetValue(exempt),
+        Runs = Math.Max(1, parsed.GetValue(runs)),
     };
     Backing[] systems = parsed.GetValue(only) switch
     {

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net.Http.Json;
 using CasPaxos.Testing;
 
@@ -51,12 +52,18 @@ internal sealed class Silo(Uri url, LoggedProcess process) : IAsyncDisposable, I
     {
         Hold();
         await Task.Delay(TimeSpan.FromSeconds(1));
+        var clock = Stopwatch.StartNew();
         if (process.Id is not null)
         {
             await process.StopAsync();
         }
 
+        var stop = clock.Elapsed;
         await StartAsync();
+        using var started = process.Id is { } id ? System.Diagnostics.Process.GetProcessById(id) : null;
+        Console.WriteLine(
+            $"  A silo has stopped in {stop.TotalSeconds:F1} s, and started in " +
+            $"{(clock.Elapsed - stop).TotalSeconds:F1} s, with {started?.TotalProcessorTime.TotalSeconds:F1} s of CPU.");
     }
 
     public async Task SuperviseAsync()

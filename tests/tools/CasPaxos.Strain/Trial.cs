@@ -44,7 +44,10 @@ internal sealed class Trial(Cluster cluster, StrainEvent what, int seed)
             _load.Acknowledged.Count,
             _load.Failures.Sum(static one => one.Count),
             audits.Sum(static one => one.Found.Missing),
-            (recoveredAt - ended)?.TotalSeconds);
+            (recoveredAt - ended)?.TotalSeconds)
+        {
+            Seconds = (ended - began).TotalSeconds,
+        };
     }
 
     /// <summary>Returns when the backlog was done and the requests were normal; null if that takes too long.</summary>
