@@ -9,8 +9,8 @@ using static CasPaxos.Orleans.OrleansInternals;
 namespace CasPaxos.Orleans;
 
 /// <summary>
-/// An incoming filter that its grains can apply themselves. With any filter of the silo, Orleans takes a slower path for
-/// the calls of all grains. Beside other filters it stays, so that their order does not change.
+/// An incoming filter that its grains can apply themselves. With any filter of the silo, Orleans takes a slower path
+/// for the calls of all grains. Beside other filters it stays, so that their order does not change.
 /// </summary>
 internal interface IMovableFilter
 {

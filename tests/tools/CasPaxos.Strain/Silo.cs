@@ -63,7 +63,8 @@ internal sealed class Silo(Uri url, LoggedProcess process) : IAsyncDisposable, I
         using var started = process.Id is { } id ? System.Diagnostics.Process.GetProcessById(id) : null;
         Console.WriteLine(
             $"  A silo has stopped in {stop.TotalSeconds:F1} s, and started in " +
-            $"{(clock.Elapsed - stop).TotalSeconds:F1} s, with {started?.TotalProcessorTime.TotalSeconds:F1} s of CPU.");
+            $"{(clock.Elapsed - stop).TotalSeconds:F1} s, " +
+            $"with {started?.TotalProcessorTime.TotalSeconds:F1} s of CPU.");
     }
 
     public async Task SuperviseAsync()
