@@ -205,7 +205,8 @@ internal sealed class ChainKeeper : IAsyncDisposable
 
     private async Task BeginJobsAsync(ChainFolder folder, CancellationToken stop)
     {
-        State = State with { OnlyBases = !await _writer.HasJournalsAsync(stop) };
+        var isGrowing = State.Head is not null && !_needsBase;
+        State = State with { OnlyBases = !await _writer.HasJournalsAsync(isGrowing, stop) };
         if (State is { OnlyBases: true, Head: not null })
         {
             Report("Too few replicas have a journal or a change log now, so restore points follow BackupInterval.");

@@ -30,16 +30,17 @@ internal sealed class ChainWriter(RegisterClient registers, ChainStore store, Ch
 
     /// <summary>Returns false if too few members have a journal, so that only bases are possible.</summary>
     /// <remarks>
-    /// A journal that does not answer counts only while no cut is possible without it. Otherwise every increment would
-    /// fail for lack of it, and cause a base.
+    /// A journal that does not answer counts only while the chain is still growing, or no cut is possible without it.
+    /// Otherwise every increment would fail for lack of it, and cause a base.
     /// </remarks>
-    public async Task<bool> HasJournalsAsync(CancellationToken stop)
+    public async Task<bool> HasJournalsAsync(bool isGrowing, CancellationToken stop)
     {
         var configuration = registers.Configuration;
         var answers = await AskAsync(configuration, stop);
         var (able, heard) = (Select(static one => one.HasJournal), Select(static one => one.Position is not null));
         var present = Select(static one => one.Position is not null || !one.HasJournal);
-        return configuration.Views.All(view => view.IsReadQuorum(view.IsReadQuorum(present) ? heard : able));
+        return configuration.Views.All(
+            view => view.IsReadQuorum(!isGrowing && view.IsReadQuorum(present) ? heard : able));
 
         SlotSet Select(Func<(long? Position, bool HasJournal), bool> holds) =>
             SlotSet.Of(answers.Where(one => holds(one.Value)).Select(static one => one.Key));
