@@ -8,7 +8,7 @@ namespace CasPaxos.Logs.Rules;
 /// </summary>
 internal static class ReservationRules
 {
-    /// <summary>As many chunks as a process uploads at once.</summary>
+    /// <summary>The chunks of the largest batch of a queue.</summary>
     public const int ChunksMax = 4;
 
     /// <summary>After a longer pause the writer is not busy, and one round matters more than its bytes.</summary>

@@ -27,6 +27,14 @@ internal sealed class LogContext(
 
     public LogOptions Options => options;
 
+    /// <summary>
+    /// The largest batch that goes into the root. The root of a busy queue holds two such batches and its tail, and
+    /// must fit into the limit for values, which a user may have lowered.
+    /// </summary>
+    public int InlineBytesMax => options.ReservesUploads
+        ? Math.Min(options.InlineBytesMax, Math.Max(1024, (parts.InlineBytesMax() / 2) - options.TailBytes))
+        : options.InlineBytesMax;
+
     /// <summary>The clock of deadlines. It stands still while this process does.</summary>
     public TimeSpan Now => _running.GetElapsedTime(_origin);
 

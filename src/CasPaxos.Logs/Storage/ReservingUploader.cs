@@ -13,7 +13,7 @@ internal sealed class ReservingUploader(LogContext context, Uploader uploader)
     {
         // Parts never change. So a reservation serves one attempt, even if that fails.
         var reserved = (Upload?)Interlocked.Exchange(ref _reserved, null);
-        var (bytes, inlineMax, next) = (change.Bytes.Length, context.Options.InlineBytesMax, context.NewId());
+        var (bytes, inlineMax, next) = (change.Bytes.Length, context.InlineBytesMax, context.NewId());
         var isTaken = reserved is { } own && ReservationRules.Takes(own, bytes, inlineMax, context.UtcNow);
         var (root, applied) = await uploader.ChangeAsync(
             attempt, change with { Announced = isTaken ? reserved : null, Apply = Apply }, cancellationToken);

@@ -135,7 +135,7 @@ internal sealed class RootRegister(LogContext context, string name, RegisterKey 
             switch (decide(root))
             {
                 case Step.Write { Root: var next } when next.Next > root?.Next && !beginsEra
-                    && ContentRules.IsFull(root, context.Options.InlineBytesMax):
+                    && ContentRules.IsFull(root, context.InlineBytesMax):
                     await _copier.WaitAsync(seen.Root!, root.Closed[0], cancellationToken);
                     break;
                 case Step.Write { Root: var next }:

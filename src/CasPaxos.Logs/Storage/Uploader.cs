@@ -35,8 +35,7 @@ internal sealed class Uploader(RootRegister register)
     public async Task<(LogRoot? Root, bool Applied)> ChangeAsync(
         Attempt attempt, BlobChange change, CancellationToken cancellationToken)
     {
-        var inlineMax =
-            Math.Min(Context.Options.InlineBytesMax, change.IsBatch ? int.MaxValue : InlineSnapshotBytesMax);
+        var inlineMax = Math.Min(Context.InlineBytesMax, change.IsBatch ? int.MaxValue : InlineSnapshotBytesMax);
         if (change.Bytes.Length <= inlineMax && change.Announced is null)
         {
             return await register.ChangeAsync(
@@ -85,10 +84,11 @@ internal sealed class Uploader(RootRegister register)
             chunks = announced!.Uploads.First(upload => upload.Id == id).Chunks;
         }
 
+        var isOfQueue = change.IsBatch && Context.Options.ReservesUploads;
         var manifest = await Context.RetryAsync(
             register.Name,
             () => Context.Parts.UploadAsync(
-                register.Key, chunks?.Id ?? id, chunks?.First ?? 0, change.Bytes, cancellationToken),
+                register.Key, chunks?.Id ?? id, chunks?.First ?? 0, change.Bytes, cancellationToken, isOfQueue),
             cancellationToken);
         var (current, applied) = await register.ChangeAsync(attempt, Commit, change.Recall, cancellationToken);
         return applied || change.Refuse(current) is not null ? (current, applied) : null;

@@ -34,6 +34,9 @@ internal sealed class PartStore
 
     private readonly IRegisterClient _roots;
     private readonly ChunkWindow _uploads = new(4);
+
+    // The batches of all busy queues pass here. In the window above, they would be slow, and delay large states.
+    private readonly ChunkWindow _queueUploads = new(16);
     private readonly ChunkWindow _downloads = new(8);
     private readonly CollectorRests _rests;
     private readonly PromptCollection _prompt;
@@ -127,17 +130,26 @@ internal sealed class PartStore
 
     /// <summary>Creates the chunks of a blob that its root claims. The caller must not change it later.</summary>
     public async Task<Manifest> UploadAsync(
-        RegisterKey root, Guid id, long first, ReadOnlyMemory<byte> blob, CancellationToken cancellationToken)
+        RegisterKey root,
+        Guid id,
+        long first,
+        ReadOnlyMemory<byte> blob,
+        CancellationToken cancellationToken,
+        bool isOfQueue = false)
     {
         var manifest = Manifest.Of(id, first, blob.Span);
-        ThrowIfFailed(root, await TryUploadAsync(root, manifest, blob, cancellationToken));
+        ThrowIfFailed(root, await TryUploadAsync(root, manifest, blob, cancellationToken, isOfQueue));
         return manifest;
     }
 
     /// <summary>Does the same as <see cref="UploadAsync"/>, but returns the failure; null for none.</summary>
     public Task<Outcome.Unavailable?> TryUploadAsync(
-        RegisterKey root, Manifest manifest, ReadOnlyMemory<byte> blob, CancellationToken cancellationToken) =>
-        _uploads.RunAsync(
+        RegisterKey root,
+        Manifest manifest,
+        ReadOnlyMemory<byte> blob,
+        CancellationToken cancellationToken,
+        bool isOfQueue = false) =>
+        (isOfQueue ? _queueUploads : _uploads).RunAsync(
             manifest.Count,
             number =>
             {

@@ -54,8 +54,8 @@ internal sealed class MemoryLogs
         return (new LogClient(context, coordinator: null).GetLog("log"), faults);
     }
 
-    public RegisterClient NewRegisters(TimeProvider? time = null) =>
-        new(_configuration, Acceptors, options: new() { Timeout = TimeSpan.FromMinutes(1) }, time: time);
+    public RegisterClient NewRegisters(TimeProvider? time = null, ChangeCatalog? catalog = null) =>
+        new(_configuration, Acceptors, catalog, new() { Timeout = TimeSpan.FromMinutes(1) }, time: time);
 }
 
 /// <summary>Counts what an acceptor is asked.</summary>

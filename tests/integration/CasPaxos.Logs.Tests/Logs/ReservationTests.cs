@@ -1,3 +1,4 @@
+using CasPaxos.Changes;
 using CasPaxos.Logs.Rules;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Roots;
@@ -35,6 +36,21 @@ public sealed class ReservationTests
         Assert.Equal(sizes.Length - 1, Root.Changes - changes);
         Assert.All(_cluster.Acceptors, acceptor => Assert.InRange(acceptor.Counts.Bytes, 0, sizes.Sum() * 1.05));
         Assert.Equal(Numbers(0, sizes.Length), await TextsAsync(_cluster.Open()));
+    }
+
+    [Fact]
+    public async Task The_root_of_a_busy_writer_fits_into_a_lowered_limit_for_values()
+    {
+        var registers = _cluster.NewRegisters(catalog: new ChangeCatalog(payloadBytesMax: 128 * 1024));
+        var log = new LogClient(registers, new() { ReservesUploads = true }).GetLog("log");
+        var writer = await log.TakeOverAsync();
+
+        foreach (var (index, bytes) in Enumerable.Repeat(50_000, 8).Concat([70_000, 70_000, 131_000]).Index())
+        {
+            await writer.AppendAsync(Numbered(index, bytes: bytes));
+        }
+
+        Assert.Equal(Numbers(0, 11), await TextsAsync(_cluster.Open()));
     }
 
     [Fact]
