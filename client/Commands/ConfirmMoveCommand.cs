@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Data.Common;
-using CasPaxos.Orleans.Direct.AdoNet;
+using CasPaxos.AdoNet;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Postgres;
 using Npgsql;

@@ -1,6 +1,6 @@
 using System.Data.Common;
 using System.Text.RegularExpressions;
-using CasPaxos.Orleans.Direct.AdoNet;
+using CasPaxos.AdoNet;
 using Npgsql;
 
 namespace CasPaxos.Client;

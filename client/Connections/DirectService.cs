@@ -1,8 +1,8 @@
+using CasPaxos.AdoNet;
 using CasPaxos.Changes;
 using CasPaxos.Grpc;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Direct;
-using CasPaxos.Orleans.Direct.AdoNet;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Partitions;
 using CasPaxos.Postgres;

@@ -1,12 +1,12 @@
 using System.Net.Security;
+using CasPaxos.AdoNet;
 using CasPaxos.Changes;
 using CasPaxos.Grpc;
 using CasPaxos.Orleans;
-using CasPaxos.Orleans.Direct.AdoNet;
 using CasPaxos.Postgres;
 using CasPaxos.Registers;
-using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Maintenance;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;

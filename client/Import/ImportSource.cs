@@ -1,5 +1,5 @@
 using System.Data.Common;
-using CasPaxos.Orleans.Direct.AdoNet;
+using CasPaxos.AdoNet;
 using CasPaxos.Postgres;
 using Npgsql;
 

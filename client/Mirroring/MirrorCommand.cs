@@ -1,9 +1,9 @@
 using System.CommandLine;
+using CasPaxos.AdoNet;
 using CasPaxos.Following;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Mirroring;
 using CasPaxos.Orleans.Storage;
-using CasPaxos.Orleans.Direct.AdoNet;
 using CasPaxos.Postgres;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;

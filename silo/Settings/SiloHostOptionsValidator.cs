@@ -1,6 +1,6 @@
 using System.Net;
+using CasPaxos.AdoNet;
 using CasPaxos.Orleans.Direct;
-using CasPaxos.Orleans.Direct.AdoNet;
 using CasPaxos.Postgres;
 using Microsoft.Extensions.Options;
 using Npgsql;

@@ -1,8 +1,8 @@
 using System.Reflection;
+using CasPaxos.AdoNet;
 using CasPaxos.Coordination;
 using CasPaxos.Grpc;
 using CasPaxos.Orleans;
-using CasPaxos.Orleans.Direct.AdoNet;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Validation;
 using Microsoft.Extensions.Options;

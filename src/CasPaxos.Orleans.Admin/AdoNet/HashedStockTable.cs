@@ -2,7 +2,7 @@ using System.Data.Common;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text;
-using CasPaxos.Orleans.Direct.AdoNet;
+using CasPaxos.AdoNet;
 
 namespace CasPaxos.Orleans.Admin;
 

@@ -1,6 +1,5 @@
 using System.Data.Common;
 using CasPaxos.Orleans.Direct;
-using CasPaxos.Orleans.Direct.AdoNet;
 
 namespace CasPaxos.AdoNet.Tests;
 

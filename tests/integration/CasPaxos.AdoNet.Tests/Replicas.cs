@@ -1,5 +1,4 @@
 using CasPaxos.Orleans.Direct;
-using CasPaxos.Orleans.Direct.AdoNet;
 using CasPaxos.Postgres;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;

@@ -1,7 +1,6 @@
 using System.Data.Common;
 using CasPaxos.Acceptors;
 using CasPaxos.Orleans.Direct;
-using CasPaxos.Orleans.Direct.AdoNet;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Testing;
 using CasPaxos.Testing.Acceptors;

@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using CasPaxos.Orleans.Admin;
-using CasPaxos.Orleans.Direct.AdoNet;
 using Microsoft.Data.SqlClient;
 using Microsoft.SqlServer.Dac;
 using Microsoft.SqlServer.Dac.Model;

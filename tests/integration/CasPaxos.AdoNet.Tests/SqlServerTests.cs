@@ -1,5 +1,4 @@
 using System.Text;
-using CasPaxos.Orleans.Direct.AdoNet;
 using Microsoft.SqlServer.TransactSql.ScriptDom;
 
 namespace CasPaxos.AdoNet.Tests;

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Transactions;
 using CasPaxos.Acceptors;
 using CasPaxos.Cuts;
-using CasPaxos.Orleans.Direct.AdoNet;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Testing;

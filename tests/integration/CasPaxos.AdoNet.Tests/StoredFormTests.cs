@@ -1,7 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using CasPaxos.Acceptors;
-using CasPaxos.Orleans.Direct.AdoNet;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Testing;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using CasPaxos.Acceptors;
-using CasPaxos.Orleans.Direct.AdoNet;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Simulation;
 using CasPaxos.Simulation.Coordinating;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using CasPaxos.Orleans.Direct.AdoNet;
 using CasPaxos.Simulation;
 
 namespace CasPaxos.AdoNet.Tests;

@@ -1,0 +1,118 @@
+using System.Data.Common;
+using System.Globalization;
+using CasPaxos.Postgres;
+
+namespace CasPaxos.AdoNet;
+
+/// <summary>How to connect to the database of one replica: a connection string, or the application's source.</summary>
+internal sealed class AdoNetDatabase
+{
+    private readonly AdoNetDriver _driver;
+    private readonly DbProviderFactory _factory;
+    private readonly string _connectionString;
+    private readonly DbDataSource? _source;
+
+    /// <exception cref="ArgumentException">The settings cannot be used. The message completes a sentence.</exception>
+    public AdoNetDatabase(AdoNetDriver driver, string connectionString, DbDataSource? source = null)
+    {
+        (_driver, _factory, _source) = (driver, driver.Load(), source);
+        var settings = Parse(connectionString);
+        Address = $"{Dialect.Scheme}://{Dialect.Locate(settings)}";
+        if (new DbConnectionStringBuilder { ConnectionString = settings.ConnectionString } is var given
+            && (given.TryGetValue("Connection Timeout", out var text) || given.TryGetValue("Connect Timeout", out text))
+            && int.TryParse((string)text, CultureInfo.InvariantCulture, out var seconds))
+        {
+            ConnectTimeout = TimeSpan.FromSeconds(seconds is 0 or > 60 ? 60 : seconds);
+        }
+
+        Dialect.Secure(settings, isBorrowed: source is not null);
+
+        // The replica has a pool of its own, because it must know which connections are new.
+        settings["Pooling"] = false;
+        settings[driver.EnlistKeyword] = false;
+        _connectionString = settings.ConnectionString;
+    }
+
+    public SqlDialect Dialect => _driver.Dialect;
+
+    /// <summary>Where the database is, without user and password, such as <c>mysql://db0:3306/app</c>.</summary>
+    public string Address { get; }
+
+    /// <summary>The timeout that the settings name; zero if they name none.</summary>
+    public TimeSpan ConnectTimeout { get; }
+
+    /// <summary>The same database with another login, for a server that refuses this one; null if none.</summary>
+    public AdoNetDatabase? Fallback { get; private init; }
+
+    /// <summary>True if the connections return to a pool of the application.</summary>
+    public bool IsBorrowed => _source is not null;
+
+    /// <summary>True for the address of a replica in such a database.</summary>
+    public static bool IsAddress(string? address) =>
+        IsOf(MySqlDialect.Instance, address) || IsOf(SqlServerDialect.Instance, address);
+
+    public static bool IsOf(SqlDialect dialect, string? address) =>
+        address?.StartsWith($"{dialect.Scheme}://", StringComparison.Ordinal) == true;
+
+    /// <summary>Returns the database at an address, with the same login; null if it is of another product.</summary>
+    /// <param name="address">See <see cref="Address"/>.</param>
+    /// <param name="fallback">See <see cref="Fallback"/>.</param>
+    public AdoNetDatabase? At(string address, AdoNetDatabase? fallback)
+    {
+        if (address == Address)
+        {
+            return this;
+        }
+
+        var settings = Parse(_connectionString);
+        return IsOf(Dialect, address) && Dialect.TryPoint(settings, address[$"{Dialect.Scheme}://".Length..])
+            ? new AdoNetDatabase(_driver, settings.ConnectionString) { Fallback = fallback }
+            : null;
+    }
+
+    /// <summary>Opens a connection, with the first login that the server takes.</summary>
+    public async Task<DbConnection> ConnectAsync()
+    {
+        var connection = _source?.CreateConnection() ?? _factory.CreateConnection()!;
+        try
+        {
+            if (_source is null)
+            {
+                connection.ConnectionString = _connectionString;
+            }
+
+            await connection.OpenAsync();
+            return connection;
+        }
+        catch (Exception failure)
+        {
+            await connection.DisposeAsync();
+            if (Fallback is null || !Dialect.IsRefusal(AdoNetDriver.NumberOf(failure)))
+            {
+                throw;
+            }
+
+            return await Fallback.ConnectAsync();
+        }
+    }
+
+    /// <summary>Returns no connection string, since it may contain a password.</summary>
+    public override string ToString() => Address;
+
+    private DbConnectionStringBuilder Parse(string connectionString)
+    {
+        try
+        {
+            var settings = _factory.CreateConnectionStringBuilder()!;
+            settings.ConnectionString = connectionString;
+            return settings;
+        }
+        catch (Exception failure) when (ConnectionKeywords.IsUnreadable(failure))
+        {
+            // No inner exception: its message may quote the string, which may contain a password.
+            throw new ArgumentException(
+                $"cannot be read by the driver {_driver.Package}: " +
+                $"{ConnectionKeywords.Explain(connectionString, () => _factory.CreateConnectionStringBuilder()!)}.");
+        }
+    }
+}

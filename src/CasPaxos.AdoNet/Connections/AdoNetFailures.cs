@@ -1,0 +1,41 @@
+using System.Data.Common;
+using CasPaxos.Postgres;
+using CasPaxos.Registers.Acceptors;
+
+namespace CasPaxos.AdoNet;
+
+/// <summary>Turns a driver's failure into one that says whether a write may have taken effect (rule 11).</summary>
+internal static class AdoNetFailures
+{
+    // MySQL and SQL Server give these errors also for a database that does not exist.
+    private const int NoAccess = 1044;
+    private const int CannotOpen = 4060;
+
+    /// <summary>True if the database or the way to it has failed, or if its tables cannot be understood.</summary>
+    public static bool IsStorageTrouble(Exception failure) =>
+        failure is DbException or InvalidDataException || PostgresFailures.IsStorageTrouble(failure);
+
+    /// <summary>True if a command has reached a server that is not as it was examined.</summary>
+    public static bool IsOtherServer(Exception? failure) => AdoNetDriver.NumberOf(failure) is var error
+        && (MySqlDialect.Instance.IsOtherServer(error) || SqlServerDialect.Instance.IsOtherServer(error));
+
+    /// <param name="place">The replica and its address.</param>
+    /// <param name="failure">What was thrown.</param>
+    /// <param name="mayHaveTakenEffect">False only if nothing was written, and nothing will be.</param>
+    public static AcceptorUnavailableException Describe(string place, Exception failure, bool mayHaveTakenEffect) =>
+        new(
+            failure switch
+            {
+                InvalidDataException => $"{place} refuses to serve: {failure.Message}",
+                TimeoutException or OperationCanceledException => $"{place}: no answer in time.",
+                _ when IsOtherServer(failure) =>
+                    $"{place}: its connection leads to another server now, or the server was restarted or has other " +
+                    "settings. The next connection examines it again.",
+                _ when AdoNetDriver.NumberOf(failure) is NoAccess or CannotOpen =>
+                    $"{place}: {PostgresFailures.Causes(failure)}. Check that the database exists, and that the " +
+                    "login may use it.",
+                _ => $"{place}: {PostgresFailures.Causes(failure)}.",
+            },
+            mayHaveTakenEffect,
+            failure);
+}

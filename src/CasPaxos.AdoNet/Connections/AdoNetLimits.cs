@@ -1,0 +1,24 @@
+using CasPaxos.Postgres;
+
+namespace CasPaxos.AdoNet;
+
+/// <summary>The limits of an acceptor's connections to its database.</summary>
+/// <param name="ConnectTimeout">The longest wait for a new connection.</param>
+/// <param name="AnswerTimeout">The longest wait for a batch or a page.</param>
+/// <param name="ConnectionsMax">The most batches in flight.</param>
+internal sealed record AdoNetLimits(TimeSpan ConnectTimeout, TimeSpan AnswerTimeout, int ConnectionsMax)
+{
+    /// <summary>A batch takes several round trips, and may wait for a backup, besides a lock.</summary>
+    private static readonly TimeSpan BesidesLock = TimeSpan.FromSeconds(2);
+
+    /// <summary>The wait for another replica. It is a part of the first batch on a new connection.</summary>
+    public TimeSpan WitnessTimeout => (ConnectTimeout < AnswerTimeout ? ConnectTimeout : AnswerTimeout) / 2;
+
+    /// <summary>Takes the limits that a host has for its PostgreSQL databases.</summary>
+    /// <param name="limits">Those limits.</param>
+    /// <param name="database">The timeout in its connection string, for a distant server, counts if longer.</param>
+    public static AdoNetLimits Of(PostgresAcceptorOptions limits, AdoNetDatabase database) => new(
+        TimeSpans.Max(database.ConnectTimeout, limits.ConnectTimeout),
+        TimeSpans.Max(limits.StatementTimeout, database.Dialect.LockTimeout + BesidesLock),
+        limits.ConnectionsMax);
+}

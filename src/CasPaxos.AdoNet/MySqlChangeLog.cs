@@ -1,0 +1,165 @@
+using System.Data.Common;
+using System.Globalization;
+using CasPaxos.ChangeLogs;
+using CasPaxos.Postgres;
+using CasPaxos.Registers.ChangeLogs;
+using CasPaxos.Registers.Slots;
+
+namespace CasPaxos.AdoNet;
+
+/// <summary>The change log of a replica on MariaDB or MySQL. See <c>sql/change-log/mysql.sql</c>.</summary>
+internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
+{
+    public const string Rights =
+        "The change log needs a login with the rights CREATE, DROP and TRIGGER in the database, besides those of a " +
+        "silo.";
+
+    private const int NoColumn = 1054;
+    private const int TableDenied = 1142;
+    private const int TableMissing = 1146;
+    private const int LockTimeout = 1205;
+    private const int TriggerMissing = 1360;
+    private const int NeedsSuper = 1419;
+    private const int DefinerMissing = 1449;
+
+    /// <summary>If the trigger is missing, the description of the other triggers stays empty.</summary>
+    private const string Look = """
+        UPDATE caspaxos_change SET ballot = '' WHERE id = 1 AND register_key = '';
+        SELECT CAST(ballot AS CHAR), (SELECT MAX(id) FROM caspaxos_change) FROM caspaxos_change
+         WHERE id = 1 AND register_key = ''
+        """;
+
+    /// <summary>It locks the head alone, and changes nothing. Each writer locks it before its first entry.</summary>
+    private const string Fence = "UPDATE caspaxos_head SET mark = mark WHERE id = 1";
+
+    /// <summary>The lock keeps one command from dropping the table under the new triggers of another.</summary>
+    private const string Examine = """
+        SELECT GET_LOCK(CONCAT('caspaxos_change ', MD5(DATABASE())), 0),
+               @@log_bin AND @@GLOBAL.binlog_format = 'STATEMENT';
+        SELECT table_comment FROM information_schema.tables
+         WHERE table_schema = DATABASE() AND table_name = 'caspaxos_change'
+        """;
+
+    private static readonly string[] Triggers = ["insert", "update", "delete"];
+
+    /// <inheritdoc cref="IChangeLogStore.ResetChangeLogAsync"/>
+    public static async Task ResetAsync(ReplicaSession session, string place, Guid incarnation, bool isWanted)
+    {
+        if ((await session.Tables.FindHeadAsync())?.State.Store.Incarnation != incarnation)
+        {
+            throw new ClusterException($"{place} holds another replica now. Repeat the command.");
+        }
+
+        var found = await session.Sql.QueryAsync(Examine);
+        var refusal = found[0][0][0] != "1" ? "another command changes its log. Repeat this one after it."
+            : found[1] is [[var comment]] && comment != ClusterLogs.Label
+                ? "its table caspaxos_change is no change log of this release, so it stays. Use the release that " +
+                    "has created it, or rename it."
+            : isWanted && found[0][0][1] == "1"
+                ? "binlog_format is STATEMENT, with which a standby would number the entries differently. Set it to " +
+                    "ROW or MIXED."
+            : null;
+        if (refusal is not null)
+        {
+            throw new ClusterException($"{place}: {refusal}");
+        }
+
+        try
+        {
+            // Writes wait behind DDL that waits, so it gives up soon.
+            await session.Sql.ExecuteAsync("SET SESSION lock_wait_timeout = 1");
+            await DropAsync(session.Sql);
+            await (isWanted ? CreateAsync(session.Sql) : Task.CompletedTask);
+        }
+        catch (DbException failure) when (AdoNetDriver.NumberOf(failure) is LockTimeout or NeedsSuper)
+        {
+            throw new ClusterException(AdoNetDriver.NumberOf(failure) == LockTimeout
+                ? $"{place}: a backup or another long transaction uses its tables. Repeat the command after it."
+                : $"{place}: {PostgresFailures.Causes(failure)}. With a binary log, triggers need a login with the " +
+                    "right SUPER, or: SET GLOBAL log_bin_trust_function_creators = 1.");
+        }
+    }
+
+    public Task<ChangeLogView> LookAsync(long epoch, CancellationToken cancellationToken) => acceptor.UseSessionAsync(
+        async (session, tables) =>
+        {
+            List<string[]> rows;
+            try
+            {
+                rows = (await session.Sql.QueryAsync(Look)).Find(static result => result.Count > 0) ?? [];
+            }
+            catch (DbException failure) when (AdoNetDriver.NumberOf(failure) is TableMissing or TableDenied or NoColumn)
+            {
+                return ChangeLogView.Off;
+            }
+            catch (DbException failure) when (AdoNetDriver.NumberOf(failure) is DefinerMissing)
+            {
+                return new ChangeLogView(History: null, Last: 0); // The command then makes the triggers again.
+            }
+
+            var head = (await tables.ReadAsync([])).Head.State;
+            acceptor.RequireEpoch(head.Store, epoch);
+            return rows is [[['1', ' ', ..] triggers, var last]]
+                ? new($"{head.Opening} {triggers}", long.Parse(last, CultureInfo.InvariantCulture))
+                : new ChangeLogView(History: null, Last: 0);
+        },
+        cancellationToken);
+
+    public Task FenceAsync(CancellationToken cancellationToken) =>
+        acceptor.UseSessionAsync(static (session, _) => session.Sql.ExecuteAsync(Fence), cancellationToken);
+
+    public Task<List<LoggedChange>> ReadAsync(long first, long last, int limit, CancellationToken cancellationToken) =>
+        acceptor.UseSessionAsync(
+            async (session, _) =>
+            {
+                var entries = new List<LoggedChange>();
+                await session.Sql.ReadAsync(
+                    "SELECT id, register_key, ballot FROM caspaxos_change WHERE id BETWEEN @first AND @last " +
+                    "ORDER BY id LIMIT @most",
+                    [("first", first), ("last", last), ("most", (long)limit)],
+                    row => entries.Add(
+                        new(row.GetInt64(0), (byte[])row.GetValue(1), RowCodec.DecodeBallot((byte[])row.GetValue(2)))));
+                return entries;
+            },
+            cancellationToken);
+
+    /// <remarks>The triggers go first, because writes would fail without the table.</remarks>
+    private static async Task DropAsync(SqlConnectionUse sql)
+    {
+        foreach (var trigger in Triggers)
+        {
+            try
+            {
+                await sql.ExecuteAsync($"DROP TRIGGER caspaxos_change_{trigger}");
+            }
+            catch (DbException missing) when (AdoNetDriver.NumberOf(missing) == TriggerMissing)
+            {
+                // With IF EXISTS, a server may pass over a trigger that the login may not drop.
+            }
+        }
+
+        await sql.ExecuteAsync("DROP TABLE IF EXISTS caspaxos_change");
+    }
+
+    private static async Task CreateAsync(SqlConnectionUse sql)
+    {
+        using var script = new StreamReader(
+            typeof(MySqlChangeLog).Assembly.GetManifestResourceStream("sql/change-log/mysql.sql")!);
+        var lines = (await script.ReadToEndAsync()).Split('\n').Select(static line => line.Split("--")[0]);
+        var statements = string.Join('\n', lines)
+            .Split("//", StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        try
+        {
+            foreach (var statement in statements.Skip(1)) // The first one names the delimiter.
+            {
+                await sql.ExecuteAsync(statement);
+            }
+        }
+        catch (DbException)
+        {
+            // A part of a log would cost each write, and serve no reader.
+            await DropAsync(sql).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw;
+        }
+    }
+}
