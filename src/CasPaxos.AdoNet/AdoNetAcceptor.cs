@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
 using CasPaxos.Acceptors;
-using CasPaxos.Postgres;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.ChangeLogs;
 using CasPaxos.Registers.Cuts;
+using CasPaxos.Registers.Databases;
 using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.AdoNet;
@@ -21,13 +21,13 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
     private readonly OptimisticReplica _replica = new(TimeProvider.System, NewGeneration);
     private readonly WriteProbe _probe = new(TimeProvider.System);
     private readonly LockMemory _locks = new();
-    private readonly SemaphoreSlim _scanRoom = new(PostgresAcceptorOptions.ScanConnectionsMax);
+    private readonly SemaphoreSlim _scanRoom = new(DatabaseLimits.ScanConnectionsMax);
     private readonly SemaphoreSlim _markRoom = new(2);
     private readonly SemaphoreSlim _witnessRoom = new(2);
     private readonly SemaphoreSlim _room;
     private readonly string _place;
     private readonly SqlDialect _dialect;
-    private readonly SlotIdentity _identity;
+    private readonly ReplicaIdentity _identity;
     private readonly SlotServers _servers;
     private readonly SessionPool _pool;
     private readonly HeadGuard _guard;
@@ -36,7 +36,7 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
     private int _isDisposed;
 
     public AdoNetAcceptor(
-        AdoNetDatabase database, string place, SlotIdentity identity, AdoNetLimits limits, SlotServers servers)
+        AdoNetDatabase database, string place, ReplicaIdentity identity, AdoNetLimits limits, SlotServers servers)
     {
         (_place, _identity, _servers, _room) = (place, identity, servers, new(limits.ConnectionsMax));
         (_pool, _dialect) = (new(database, place, limits), database.Dialect);

@@ -1,7 +1,7 @@
 using System.Data.Common;
-using CasPaxos.Postgres;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.ChangeLogs;
+using CasPaxos.Registers.Databases;
 using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.AdoNet;
@@ -111,7 +111,7 @@ internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetL
 
     public OpenedSlot Open(Configuration configuration, int slot, SlotServers servers)
     {
-        var identity = new SlotIdentity(configuration.ClusterId, slot, configuration.Incarnations[slot]);
+        var identity = new ReplicaIdentity(configuration.ClusterId, slot, configuration.Incarnations[slot]);
         var acceptor = new AdoNetAcceptor(database, PlaceOf(slot), identity, limits, servers);
         return new OpenedSlot(acceptor, identity.Incarnation, CanList: true, acceptor.StatusAsync);
     }
@@ -130,7 +130,8 @@ internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetL
     {
         var server = session.Server;
         var head = server.Tables == SqlServerState.TablesOfReplica ? await session.Tables.FindHeadAsync() : null;
-        var problem = server.Problem ?? (head?.State.PutBack is { } why ? $"{why} {FormerTables.HowToRefill}" : null);
+        var problem = server.Problem
+            ?? (head?.State.PutBack is { } why ? $"{why} {DatabaseFailures.HowToRefill}" : null);
         return facts with
         {
             Problem = problem is null ? null : $"{Place}: {problem}",
@@ -182,7 +183,7 @@ internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetL
         catch (DbException failure) when (AdoNetDriver.NumberOf(failure) > 0)
         {
             throw new ClusterException(
-                $"{Place}: its tables cannot be created: {PostgresFailures.Causes(failure)}. Let the login create " +
+                $"{Place}: its tables cannot be created: {DatabaseFailures.Causes(failure)}. Let the login create " +
                 $"tables, or let an administrator run sql/{database.Dialect.Scheme}/schema.sql.");
         }
     }
@@ -240,7 +241,7 @@ internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetL
     {
         var session = await ReplicaSession.OpenAsync(database, limits.ConnectTimeout, cancellationToken);
         var answer = UseAsync();
-        answer.Ignore();
+        answer.IgnoreFailure();
         return await answer.WaitAsync(timeout, cancellationToken);
 
         async Task<T> UseAsync()

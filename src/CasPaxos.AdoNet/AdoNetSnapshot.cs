@@ -2,6 +2,7 @@ using CasPaxos.Cuts;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.ChangeLogs;
 using CasPaxos.Registers.Cuts;
+using CasPaxos.Registers.Databases;
 
 namespace CasPaxos.AdoNet;
 
@@ -88,7 +89,7 @@ internal sealed class AdoNetSnapshot(AdoNetAcceptor acceptor, ReplicaSession rea
         return (RowsOf(read), count);
     });
 
-    public void Dispose() => Detached.Run(EndAsync).Ignore();
+    public void Dispose() => Detached.Run(EndAsync).IgnoreFailure();
 
     private void RequireKept()
     {

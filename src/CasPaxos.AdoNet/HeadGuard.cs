@@ -1,5 +1,5 @@
 using CasPaxos.Acceptors;
-using CasPaxos.Postgres;
+using CasPaxos.Registers.Databases;
 using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.AdoNet;
@@ -35,7 +35,7 @@ internal sealed class HeadGuard(Guid clusterId, Guid incarnation, OptimisticRepl
             Configuration = state.Store.Configuration,
             Displaced = state.Lineage == server.Lineage ? null : $"server ({state.Lineage}, now {server.Lineage})",
             IsPromoted = state.Lineage != server.Lineage,
-            HowToRefill = state.Lineage == server.Lineage ? null : FormerTables.HowToRefill,
+            HowToRefill = state.Lineage == server.Lineage ? null : DatabaseFailures.HowToRefill,
         };
 
     /// <summary>Reads the head of the expected replica, which need not serve yet.</summary>

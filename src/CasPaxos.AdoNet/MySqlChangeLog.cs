@@ -1,8 +1,8 @@
 using System.Data.Common;
 using System.Globalization;
 using CasPaxos.ChangeLogs;
-using CasPaxos.Postgres;
 using CasPaxos.Registers.ChangeLogs;
+using CasPaxos.Registers.Databases;
 using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.AdoNet;
@@ -75,7 +75,7 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
         {
             throw new ClusterException(AdoNetDriver.NumberOf(failure) == LockTimeout
                 ? $"{place}: a backup or another long transaction uses its tables. Repeat the command after it."
-                : $"{place}: {PostgresFailures.Causes(failure)}. With a binary log, triggers need a login with the " +
+                : $"{place}: {DatabaseFailures.Causes(failure)}. With a binary log, triggers need a login with the " +
                     "right SUPER, or: SET GLOBAL log_bin_trust_function_creators = 1.");
         }
     }

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using CasPaxos.Registers.Databases;
 using Npgsql;
 
 namespace CasPaxos.Postgres;
@@ -6,9 +7,6 @@ namespace CasPaxos.Postgres;
 /// <summary>Connections to one database. Each is set up and verified once, before its first use.</summary>
 internal abstract class ConnectionPool : IDisposable
 {
-    /// <summary>A pool closes the connections that a burst has left over after this time, except for one.</summary>
-    public static readonly TimeSpan SurplusIdleMax = TimeSpan.FromSeconds(10);
-
     /// <summary>Takes a connection.</summary>
     public abstract ValueTask<NpgsqlConnection> TakeAsync(CancellationToken cancellationToken);
 

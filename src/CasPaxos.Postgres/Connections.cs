@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using CasPaxos.Registers.Databases;
 using Npgsql;
 
 namespace CasPaxos.Postgres;
@@ -190,7 +191,7 @@ internal static partial class Connections
             && !settings.ShouldSerialize("Connection Pruning Interval"))
         {
             (settings.ConnectionIdleLifetime, settings.ConnectionPruningInterval) =
-                (WholeSeconds(ConnectionPool.SurplusIdleMax), 2);
+                (WholeSeconds(DatabaseLimits.SurplusIdleMax), 2);
         }
 
         settings.Pooling = true;

@@ -2,6 +2,7 @@ using System.Text;
 using CasPaxos.Acceptors;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Records;
+using CasPaxos.Registers.Databases;
 using CasPaxos.Registers.Slots;
 using Npgsql;
 
@@ -149,7 +150,7 @@ internal sealed record DatabaseFacts(StoredIdentity Identity, Floors Floors, lon
             Incarnation = reader.GetGuid(3),
             Displaced = displaced.Length == 0 ? null : displaced,
             IsPromoted = displaced == "timeline",
-            HowToRefill = displaced.Length == 0 ? null : FormerTables.HowToRefill,
+            HowToRefill = displaced.Length == 0 ? null : DatabaseFailures.HowToRefill,
         };
         var floors = new Floors(new Ballot(reader.GetInt64(5), new ProposerId(reader.GetGuid(6))), reader.GetInt64(7));
         return new DatabaseFacts(WithConfiguration(identity, reader), floors, reader.GetInt64(9));

@@ -10,11 +10,6 @@ namespace CasPaxos.Postgres;
 /// </summary>
 internal static class FormerTables
 {
-    /// <summary>The remedy for a database that will not serve again.</summary>
-    public const string HowToRefill =
-        "To replace it in the same database, run 'caspaxos cluster refill --slot' with its number. If promotions " +
-        "have left no quorum, use 'caspaxos cluster confirm-promotion' first.";
-
     /// <summary>What to do if the login may not change the tables.</summary>
     public const string Rights = "Use the login that owns the schema caspaxos, and may create schemas.";
 

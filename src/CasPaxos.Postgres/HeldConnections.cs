@@ -1,6 +1,7 @@
 using System.Data;
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
+using CasPaxos.Registers.Databases;
 using Npgsql;
 
 namespace CasPaxos.Postgres;
@@ -136,7 +137,7 @@ internal sealed class HeldConnections : ConnectionPool
             old =
             [
                 .. _idle.TakeWhile((one, index) => Stopwatch.GetElapsedTime(one.Since) is var idle
-                    && (idle >= age || (idle >= SurplusIdleMax && index < _idle.Count - 1))),
+                    && (idle >= age || (idle >= DatabaseLimits.SurplusIdleMax && index < _idle.Count - 1))),
             ];
             _idle.RemoveRange(0, old.Count);
         }

@@ -2,6 +2,7 @@ using CasPaxos.Acceptors;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.ChangeLogs;
 using CasPaxos.Registers.Cuts;
+using CasPaxos.Registers.Databases;
 using CasPaxos.Registers.Slots;
 using Npgsql;
 
@@ -297,7 +298,7 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDiskAcceptor
             }
             catch (Exception) when (!answer.IsCompleted)
             {
-                GiveUp(answer);
+                answer.IgnoreFailure();
                 throw;
             }
         }
@@ -368,11 +369,4 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDiskAcceptor
         var found = Interlocked.CompareExchange(ref _lane, fresh, lane);
         return found == lane ? fresh : found;
     }
-
-    /// <summary>Ignores an answer that arrives late or never. Its connection stays in use until then.</summary>
-    private static void GiveUp(Task answer) => _ = answer.ContinueWith(
-        static late => late.Exception,
-        CancellationToken.None,
-        TaskContinuationOptions.OnlyOnFaulted,
-        TaskScheduler.Default);
 }

@@ -1,3 +1,4 @@
+using CasPaxos.Registers.Databases;
 using Npgsql;
 
 namespace CasPaxos.Postgres;
@@ -6,7 +7,7 @@ namespace CasPaxos.Postgres;
 public sealed record PostgresAcceptorOptions
 {
     /// <summary>The most connections in use for listings, in addition to <see cref="ConnectionsMax"/>: 2.</summary>
-    public const int ScanConnectionsMax = 2;
+    public const int ScanConnectionsMax = DatabaseLimits.ScanConnectionsMax;
 
     /// <summary>
     /// Longest time that the server works on one batch before it rolls the batch back. Default 1 s; 10 ms to 60 s. If

@@ -1,6 +1,5 @@
-using System.Net.Sockets;
-using System.Security.Authentication;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Databases;
 using Npgsql;
 
 namespace CasPaxos.Postgres;
@@ -38,9 +37,8 @@ internal static class PostgresFailures
         && other.Message.Contains("unknown response", StringComparison.Ordinal);
 
     /// <summary>True if storage failed. Bugs of the caller and cancellations are no storage failures.</summary>
-    public static bool IsStorageTrouble(Exception failure) => failure is NpgsqlException or TimeoutException
-        or SocketException or IOException or ObjectDisposedException or InvalidOperationException
-        or AuthenticationException or InvalidCastException or NotSupportedException or OperationCanceledException;
+    public static bool IsStorageTrouble(Exception failure) =>
+        failure is NpgsqlException || DatabaseFailures.IsConnectionTrouble(failure);
 
     /// <summary>True if a table, a function or the schema of the acceptor is missing.</summary>
     public static bool IsMissingObject(PostgresException failure) => failure.SqlState
@@ -92,45 +90,11 @@ internal static class PostgresFailures
         return $"{what}.";
     }
 
-    /// <summary>
-    /// The messages of a failure and of its causes, each once. Npgsql's own message says only that it could not
-    /// connect, and neither it nor the causes quote a password.
-    /// </summary>
-    public static string Causes(Exception failure)
-    {
-        List<string> messages = [];
-        for (var each = failure; each is not null; each = each.InnerException)
-        {
-            var message = each.Message.ReplaceLineEndings(" ").TrimEnd('.', ' ');
-            if (each is not AggregateException
-                && !messages.Exists(known => known.Contains(message, StringComparison.Ordinal)))
-            {
-                messages.Add(message);
-            }
-        }
-
-        return string.Join(": ", messages) + failure.GetBaseException() switch
-        {
-            SocketException { SocketErrorCode: SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData }
-                => "; the host is unknown",
-            AuthenticationException refusal
-                when refusal.Message.Contains("remote certificate", StringComparison.Ordinal) =>
-                "; the server's certificate has expired, lacks the server's name, or is from no trusted authority: " +
-                AuthorityRemedy(failure),
-            _ when IsOtherProduct(failure) =>
-                "; this is not a PostgreSQL server. For MariaDB or MySQL, begin the connection string with " +
-                "'Invariant=MySql.Data.MySqlConnector;'",
-            _ => "",
-        };
-    }
-
-    /// <summary>The drivers of the other databases fail in the same way, but have other keywords.</summary>
-    private static string AuthorityRemedy(Exception failure) => failure.GetType().Name switch
-    {
-        "MySqlException" => "set 'SslCa'",
-        "SqlException" => "set 'Server Certificate'",
-        _ => "set 'Root Certificate'",
-    };
+    /// <inheritdoc cref="DatabaseFailures.Causes"/>
+    public static string Causes(Exception failure) => DatabaseFailures.Causes(failure) + (IsOtherProduct(failure)
+        ? "; this is not a PostgreSQL server. For MariaDB or MySQL, begin the connection string with " +
+            "'Invariant=MySql.Data.MySqlConnector;'"
+        : "");
 
     /// <summary>Adds what to do, where the server's message does not say it.</summary>
     private static string Advice(PostgresException answer, bool sent) => answer.SqlState switch

@@ -1,5 +1,6 @@
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.ChangeLogs;
+using CasPaxos.Registers.Databases;
 using CasPaxos.Registers.Slots;
 using Npgsql;
 
@@ -135,7 +136,8 @@ internal sealed class PostgresSlotStore : IRefillableStore, IChangeLogStore
         var opening = identity is { Complete: true, Unreadable: null }
             ? await new PostgresMarks(connection, identity.Incarnation, deadline).ReadAsync()
             : null;
-        var problem = server.Problem ?? (opening?.PutBack is { } why ? $"{why} {FormerTables.HowToRefill}" : null);
+        var problem = server.Problem
+            ?? (opening?.PutBack is { } why ? $"{why} {DatabaseFailures.HowToRefill}" : null);
 
         // An init must find this before it writes to any slot. A member may still answer reads.
         var readOnly = server.IsReadOnly ? $"it is read-only. {ServerFacts.ReadOnlyRemedy}" : null;

@@ -1,3 +1,4 @@
+using CasPaxos.Registers.Databases;
 using CasPaxos.Registers.Slots;
 using Npgsql;
 

@@ -1,6 +1,6 @@
 using System.Data.Common;
 using System.Globalization;
-using CasPaxos.Postgres;
+using CasPaxos.Registers.Databases;
 
 namespace CasPaxos.AdoNet;
 

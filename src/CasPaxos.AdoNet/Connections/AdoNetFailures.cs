@@ -1,6 +1,6 @@
 using System.Data.Common;
-using CasPaxos.Postgres;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Databases;
 
 namespace CasPaxos.AdoNet;
 
@@ -13,7 +13,7 @@ internal static class AdoNetFailures
 
     /// <summary>True if the database or the way to it has failed, or if its tables cannot be understood.</summary>
     public static bool IsStorageTrouble(Exception failure) =>
-        failure is DbException or InvalidDataException || PostgresFailures.IsStorageTrouble(failure);
+        failure is DbException or InvalidDataException || DatabaseFailures.IsConnectionTrouble(failure);
 
     /// <summary>True if a command has reached a server that is not as it was examined.</summary>
     public static bool IsOtherServer(Exception? failure) => AdoNetDriver.NumberOf(failure) is var error
@@ -32,9 +32,9 @@ internal static class AdoNetFailures
                     $"{place}: its connection leads to another server now, or the server was restarted or has other " +
                     "settings. The next connection examines it again.",
                 _ when AdoNetDriver.NumberOf(failure) is NoAccess or CannotOpen =>
-                    $"{place}: {PostgresFailures.Causes(failure)}. Check that the database exists, and that the " +
+                    $"{place}: {DatabaseFailures.Causes(failure)}. Check that the database exists, and that the " +
                     "login may use it.",
-                _ => $"{place}: {PostgresFailures.Causes(failure)}.",
+                _ => $"{place}: {DatabaseFailures.Causes(failure)}.",
             },
             mayHaveTakenEffect,
             failure);

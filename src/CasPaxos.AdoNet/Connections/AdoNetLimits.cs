@@ -1,5 +1,3 @@
-using CasPaxos.Postgres;
-
 namespace CasPaxos.AdoNet;
 
 /// <summary>The limits of an acceptor's connections to its database.</summary>
@@ -14,11 +12,10 @@ internal sealed record AdoNetLimits(TimeSpan ConnectTimeout, TimeSpan AnswerTime
     /// <summary>The wait for another replica. It is a part of the first batch on a new connection.</summary>
     public TimeSpan WitnessTimeout => (ConnectTimeout < AnswerTimeout ? ConnectTimeout : AnswerTimeout) / 2;
 
-    /// <summary>Takes the limits that a host has for its PostgreSQL databases.</summary>
-    /// <param name="limits">Those limits.</param>
+    /// <summary>Adapts the limits that a host has for all its databases to one of them.</summary>
     /// <param name="database">The timeout in its connection string, for a distant server, counts if longer.</param>
-    public static AdoNetLimits Of(PostgresAcceptorOptions limits, AdoNetDatabase database) => new(
-        TimeSpans.Max(database.ConnectTimeout, limits.ConnectTimeout),
-        TimeSpans.Max(limits.StatementTimeout, database.Dialect.LockTimeout + BesidesLock),
-        limits.ConnectionsMax);
+    public AdoNetLimits For(AdoNetDatabase database) => new(
+        TimeSpans.Max(database.ConnectTimeout, ConnectTimeout),
+        TimeSpans.Max(AnswerTimeout, database.Dialect.LockTimeout + BesidesLock),
+        ConnectionsMax);
 }

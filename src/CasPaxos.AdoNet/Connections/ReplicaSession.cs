@@ -1,4 +1,5 @@
 using System.Data.Common;
+using CasPaxos.Registers.Databases;
 
 namespace CasPaxos.AdoNet;
 
@@ -41,7 +42,7 @@ internal sealed class ReplicaSession : IAsyncDisposable
         }
         catch (Exception failure) when (failure is TimeoutException or OperationCanceledException)
         {
-            Detached.Run(CloseLateAsync).Ignore();
+            Detached.Run(CloseLateAsync).IgnoreFailure();
             throw;
         }
 

@@ -1,6 +1,6 @@
 using System.Diagnostics;
-using CasPaxos.Postgres;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Databases;
 
 namespace CasPaxos.AdoNet;
 
@@ -207,7 +207,7 @@ internal sealed class SessionPool : IDisposable
         lock (_gate)
         {
             while (_idle is [var oldest, ..] && Stopwatch.GetElapsedTime(oldest.Since) is var idle
-                && (idle >= age || (idle >= ConnectionPool.SurplusIdleMax && _idle.Count > 1)))
+                && (idle >= age || (idle >= DatabaseLimits.SurplusIdleMax && _idle.Count > 1)))
             {
                 _idle.RemoveAt(0);
                 Close(oldest.Session);

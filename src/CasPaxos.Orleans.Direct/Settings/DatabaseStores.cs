@@ -73,13 +73,17 @@ internal static class DatabaseStores
         where AdoNetDatabase.IsOf(SqlServerDialect.Instance, member.Address)
         select $"A replica is at {member.Address}. {SqlServerDialect.NeverRun}";
 
+    /// <summary>Returns the limits of a database on ADO.NET, from those that a host has for PostgreSQL.</summary>
+    public static AdoNetLimits LimitsOf(PostgresAcceptorOptions limits, AdoNetDatabase database) =>
+        new AdoNetLimits(limits.ConnectTimeout, limits.StatementTimeout, limits.ConnectionsMax).For(database);
+
     private static AdoNetSlotStore Of(
         string what, Func<AdoNetDatabase> describe, int slot, PostgresAcceptorOptions limits)
     {
         try
         {
             var database = describe();
-            return new(database, slot, AdoNetLimits.Of(limits, database));
+            return new(database, slot, LimitsOf(limits, database));
         }
         catch (ArgumentException wrong)
         {

@@ -1,4 +1,5 @@
 using System.Text;
+using CasPaxos.Orleans.Direct;
 using Microsoft.SqlServer.TransactSql.ScriptDom;
 
 namespace CasPaxos.AdoNet.Tests;
@@ -87,7 +88,7 @@ public sealed class SqlServerTests
         var database = new AdoNetDatabase(AdoNetDriver.Find("Microsoft.Data.SqlClient"), "Server=db0;Database=app");
 
         Assert.Contains("SET LOCK_TIMEOUT 6000;", Dialect.Write(1));
-        Assert.Equal(TimeSpan.FromSeconds(8), AdoNetLimits.Of(new(), database).AnswerTimeout);
+        Assert.Equal(TimeSpan.FromSeconds(8), DatabaseStores.LimitsOf(new(), database).AnswerTimeout);
     }
 
     [Fact]

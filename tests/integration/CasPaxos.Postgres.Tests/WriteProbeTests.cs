@@ -1,3 +1,5 @@
+using CasPaxos.Registers.Databases;
+
 namespace CasPaxos.Postgres.Tests;
 
 public sealed class WriteProbeTests

@@ -11,6 +11,7 @@ public sealed class ReferenceTests
     {
         ["CasPaxos"] = [],
         ["CasPaxos.Registers"] = ["CasPaxos"],
+        ["CasPaxos.AdoNet"] = ["CasPaxos.Registers"],
         ["CasPaxos.Backups.Azure"] = ["CasPaxos.Registers", "Azure.Identity", "Azure.Storage.Blobs"],
         ["CasPaxos.Backups.S3"] =
             ["CasPaxos.Registers", "AWSSDK.S3", "AWSSDK.SecurityToken", "AWSSDK.SSO", "AWSSDK.SSOOIDC"],
@@ -55,8 +56,8 @@ public sealed class ReferenceTests
         ],
         ["CasPaxos.Orleans.Direct"] =
         [
-            "CasPaxos.Orleans.Abstractions", "CasPaxos.Postgres", "Microsoft.Orleans.Runtime", "Microsoft.Orleans.Sdk",
-            "Microsoft.Orleans.Transactions",
+            "CasPaxos.AdoNet", "CasPaxos.Orleans.Abstractions", "CasPaxos.Postgres", "Microsoft.Orleans.Runtime",
+            "Microsoft.Orleans.Sdk", "Microsoft.Orleans.Transactions",
         ],
         ["CasPaxos.Orleans.Reminders"] =
             ["CasPaxos.Orleans.Direct", "Microsoft.Orleans.Reminders", "Microsoft.Orleans.Sdk"],

@@ -1,6 +1,6 @@
 using CasPaxos.Registers.Acceptors;
 
-namespace CasPaxos.Postgres;
+namespace CasPaxos.Registers.Databases;
 
 /// <summary>
 /// Tests whether one slot's database can write. It does so on request, at most once a second. All callers within that

@@ -1,4 +1,4 @@
-namespace CasPaxos.Postgres;
+namespace CasPaxos.Registers.Databases;
 
 /// <summary>
 /// Counts the connections that a pool has lent. If the server takes no further one, callers share those for a while. So

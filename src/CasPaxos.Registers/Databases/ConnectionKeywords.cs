@@ -1,7 +1,7 @@
 using System.Data.Common;
 using System.Text.RegularExpressions;
 
-namespace CasPaxos.Postgres;
+namespace CasPaxos.Registers.Databases;
 
 /// <summary>Says which part of a connection string a driver cannot read. It shows no part of a password.</summary>
 internal static partial class ConnectionKeywords
