@@ -45,7 +45,7 @@ internal sealed class SiloEviction(AdminCluster cluster, string? serviceId, stri
             var table = MembershipRecord.Decode(key, stored);
             if (table.Find(chosen.Address) is not { Status: not SiloStatus.Dead } row)
             {
-                await CallRollAsync(key, stop); // An earlier attempt may have ended before it.
+                await RequestHeartbeatsAsync(key, stop); // An earlier attempt may have ended before it.
                 return new(chosen.SiloName ?? "", chosen.Address, WasDead: true);
             }
 
@@ -59,7 +59,7 @@ internal sealed class SiloEviction(AdminCluster cluster, string? serviceId, stri
             var swap = new Change.CompareAndSwap(stored.ETag, changed.Encode());
             if (await Registers.DecideAsync(key, swap, Timeout, stop) is Outcome.Applied)
             {
-                await CallRollAsync(key, stop);
+                await RequestHeartbeatsAsync(key, stop);
                 return new(entry.SiloName, entry.SiloAddress, WasDead: false);
             }
         }
@@ -114,8 +114,8 @@ internal sealed class SiloEviction(AdminCluster cluster, string? serviceId, stri
         return new(number, isNode, silo, silo is not null, status is { Serves: true });
     }
 
-    /// <summary>Nobody gossips the change. Silos that find a new roll call look at the table.</summary>
-    private Task<Outcome> CallRollAsync(RegisterKey table, CancellationToken stop) => Registers.PutAsync(
+    /// <summary>Nobody gossips the change. Silos that find a new heartbeat request look at the table.</summary>
+    private Task<Outcome> RequestHeartbeatsAsync(RegisterKey table, CancellationToken stop) => Registers.PutAsync(
         new RegisterKey(MembershipKeys.AlivePrefixOf(table.Text) + SiloAddress.Zero.ToParsableString()),
         HeartbeatFormat.Encode(Registers.Time.GetUtcNow().UtcDateTime),
         stop);

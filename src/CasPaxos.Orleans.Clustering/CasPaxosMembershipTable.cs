@@ -151,14 +151,14 @@ internal partial class CasPaxosMembershipTable(
             cancellationToken);
 
     /// <summary>
-    /// Asks each active silo for a heartbeat within its next period. Whoever takes silence for death must call the roll
-    /// before each look. The call is stored as the heartbeat of no silo, so the cleanup removes it.
+    /// Asks each active silo for a heartbeat within its next period. Whoever takes silence for death must request
+    /// heartbeats before each check. The request is stored as the heartbeat of no silo, so the cleanup removes it.
     /// </summary>
-    public Task CallRollAsync(CancellationToken cancellationToken) => UpdateIAmAliveAsync(
+    public Task RequestHeartbeatsAsync(CancellationToken cancellationToken) => UpdateIAmAliveAsync(
         new MembershipEntry { SiloAddress = SiloAddress.Zero, IAmAliveTime = DateTime.UtcNow }, cancellationToken);
 
-    /// <summary>Returns a value that changes with each <see cref="CallRollAsync"/>.</summary>
-    public Task<ETag> ReadRollCallAsync(CancellationToken stop) => ReadBeatAsync(SiloAddress.Zero, stop);
+    /// <summary>Returns a value that changes with each <see cref="RequestHeartbeatsAsync"/>.</summary>
+    public Task<ETag> ReadHeartbeatRequestAsync(CancellationToken stop) => ReadBeatAsync(SiloAddress.Zero, stop);
 
     public async Task<ETag> ReadBeatAsync(SiloAddress address, CancellationToken cancellationToken) =>
         (await registers.ReadAsync(_keys.AliveOf(address), timeout, cancellationToken)).ETag;

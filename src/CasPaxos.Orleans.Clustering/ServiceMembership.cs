@@ -15,7 +15,7 @@ internal sealed class ServiceMembership(IRegisterClient registers, ClusterOption
     public IRegisterClient Registers => registers;
 
     /// <summary>The other clusters are assumed to have the settings of this one.</summary>
-    public TimeSpan HeartbeatPeriod { get; set; }
+    public TimeSpan StoredHeartbeatPeriod { get; set; }
 
     public async Task<Dictionary<SiloAddress, ETag>> ReadHeartbeatsAsync(
         IReadOnlyCollection<SiloAddress> silos, CancellationToken cancellationToken)
@@ -38,7 +38,7 @@ internal sealed class ServiceMembership(IRegisterClient registers, ClusterOption
                 var keys = new MembershipKeys(other);
                 living.ForEach(silo => heartbeats[silo] = listed.GetValueOrDefault(keys.AliveOf(silo)));
                 await new CasPaxosMembershipTable(registers, other, timeout, NullLogger.Instance)
-                    .CallRollAsync(cancellationToken);
+                    .RequestHeartbeatsAsync(cancellationToken);
             }
         }
 

@@ -151,7 +151,7 @@ internal sealed partial class DefaultDirectory(IServiceProvider services, bool i
                         $"PlaceGrainsInCallerZone, set GrainDirectory to {recorded} instead.");
                 }
 
-                await table.CallRollAsync(cancellationToken);
+                await table.RequestHeartbeatsAsync(cancellationToken);
                 await killed.LookAsync(cancellationToken);
             }
             catch (RegisterGrainException failure)

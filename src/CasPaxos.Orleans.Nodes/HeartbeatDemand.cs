@@ -6,8 +6,8 @@ namespace CasPaxos.Orleans;
 /// is cut off, and that silo must not look dead. Not safe for concurrent use.
 /// </summary>
 /// <param name="table">The membership.</param>
-/// <param name="callsRoll">True for a silo that is known to call the roll when it needs frequent heartbeats.</param>
-internal sealed class HeartbeatDemand(CasPaxosMembershipTable table, Func<SiloAddress, bool> callsRoll)
+/// <param name="requestsHeartbeats">True for a silo that is known to request heartbeats when it needs them.</param>
+internal sealed class HeartbeatDemand(CasPaxosMembershipTable table, Func<SiloAddress, bool> requestsHeartbeats)
 {
     /// <summary>A slow read must not delay a heartbeat.</summary>
     private static readonly TimeSpan LookMax = SiloHeartbeat.Period / 3;
@@ -22,7 +22,7 @@ internal sealed class HeartbeatDemand(CasPaxosMembershipTable table, Func<SiloAd
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         limit.CancelAfter(LookMax);
-        var (record, call) = (table.ReadRecordAsync(limit.Token), table.ReadRollCallAsync(limit.Token));
+        var (record, call) = (table.ReadRecordAsync(limit.Token), table.ReadHeartbeatRequestAsync(limit.Token));
         await Task.WhenAll(record, (Task)call).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!record.IsCompletedSuccessfully || !call.IsCompletedSuccessfully)
         {
@@ -33,6 +33,7 @@ internal sealed class HeartbeatDemand(CasPaxosMembershipTable table, Func<SiloAd
         var before = _answered;
         _answered = await call;
         return _answered != before
-            || (await record)?.Living.Any(row => row.Status == SiloStatus.Joining || !callsRoll(row.Address)) != false;
+            || (await record)?.Living
+                .Any(row => row.Status == SiloStatus.Joining || !requestsHeartbeats(row.Address)) != false;
     }
 }

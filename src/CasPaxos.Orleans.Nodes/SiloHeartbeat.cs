@@ -25,7 +25,7 @@ internal sealed partial class SiloHeartbeat(
     ILogger<SiloHeartbeat> logger) : ILifecycleParticipant<ISiloLifecycle>
 {
     /// <summary>Silos of 5e1264c regard a silo as stale after three such periods without a heartbeat.</summary>
-    public static readonly TimeSpan Period = EvictionRules.HeartbeatPeriod;
+    public static readonly TimeSpan Period = EvictionRules.StoredHeartbeatPeriod;
 
     private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(500);
 
@@ -43,11 +43,11 @@ internal sealed partial class SiloHeartbeat(
         };
 
     private HeartbeatDemand? Demand =>
-        field ??= table is CasPaxosMembershipTable own ? new(own, versions.CallsRoll) : null;
+        field ??= table is CasPaxosMembershipTable own ? new(own, versions.RequestsHeartbeats) : null;
 
     public void Participate(ISiloLifecycle lifecycle)
     {
-        others.HeartbeatPeriod = Period; // They answer roll calls as this silo does.
+        others.StoredHeartbeatPeriod = Period; // They answer heartbeat requests as this silo does.
         var job = new BackgroundJob("heartbeat", Period, RunAsync)
         {
             StartsAtOnce = true,
@@ -77,7 +77,7 @@ internal sealed partial class SiloHeartbeat(
             }
             else if (!_isActive && options.Value.LivenessEnabled)
             {
-                await ((table as CasPaxosMembershipTable)?.CallRollAsync(stop) ?? Task.CompletedTask);
+                await ((table as CasPaxosMembershipTable)?.RequestHeartbeatsAsync(stop) ?? Task.CompletedTask);
                 await Killed.LookAsync(stop);
             }
         }

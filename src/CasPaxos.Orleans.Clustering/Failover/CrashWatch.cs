@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace CasPaxos.Orleans.Failover;
 
 /// <summary>
-/// Evicts a crashed silo without waiting for the pause limit. It works only after a lifeline was closed or the
-/// membership has changed, so it costs a healthy cluster nothing.
+/// Evicts a crashed silo without waiting for the pause limit. It works only after a heartbeat connection was closed or
+/// the membership has changed, so it costs a healthy cluster nothing.
 /// </summary>
 internal sealed partial class CrashWatch(IServiceProvider services, ILogger<CrashWatch> logger)
     : FailoverTask(ServiceLifecycleStage.Active)
@@ -20,9 +20,9 @@ internal sealed partial class CrashWatch(IServiceProvider services, ILogger<Cras
     private readonly ConcurrentDictionary<SiloAddress, bool> _examined = [];
     private volatile Action? _followAll;
 
-    private Witnesses Witnesses => field ??= services.GetRequiredService<Witnesses>();
+    private Prober Prober => field ??= services.GetRequiredService<Prober>();
 
-    private Lifelines Lifelines => field ??= services.GetRequiredService<Lifelines>();
+    private HeartbeatReceiver Receiver => field ??= services.GetRequiredService<HeartbeatReceiver>();
 
     private ProbeSettings Settings => field ??= services.GetRequiredService<ProbeSettings>();
 
@@ -39,8 +39,8 @@ internal sealed partial class CrashWatch(IServiceProvider services, ILogger<Cras
         }
 
         var nodes = services.GetService<INodeSurvey>();
-        _ = Witnesses; // A connection may end while the services are disposed.
-        Lifelines.Closed += silo => Follow(silo, stop);
+        _ = Prober; // A connection may end while the services are disposed.
+        Receiver.Closed += silo => Follow(silo, stop);
         _followAll = Settings.IsDevelopment ? FollowAll : null;
         await foreach (var members in Membership.MembershipUpdates.WithCancellation(stop))
         {
@@ -56,16 +56,16 @@ internal sealed partial class CrashWatch(IServiceProvider services, ILogger<Cras
             }
         }
 
-        void FollowAll() => Witnesses.FindOthers(SiloStatus.Active).ToList().ForEach(silo => Follow(silo, stop));
+        void FollowAll() => Prober.FindOthers(SiloStatus.Active).ToList().ForEach(silo => Follow(silo, stop));
     }
 
     private async Task EvictPredecessorsAsync(INodeSurvey nodes, CancellationToken stop)
     {
         await nodes.TakeAsync(suspect: null, stop);
-        foreach (var silo in Witnesses.FindOthers(SiloStatus.Active).Where(nodes.HasSuccessor))
+        foreach (var silo in Prober.FindOthers(SiloStatus.Active).Where(nodes.HasSuccessor))
         {
             // Older silos would not hear of the eviction.
-            if (!Witnesses.HasOlderSilos)
+            if (!Prober.HasOlderSilos)
             {
                 await EvictAsync(silo, EvictionCause.Successor, [], stop);
             }
@@ -74,7 +74,7 @@ internal sealed partial class CrashWatch(IServiceProvider services, ILogger<Cras
 
     private void Follow(SiloAddress silo, CancellationToken stop)
     {
-        if (!stop.IsCancellationRequested && Lifelines.ShowsCrash(silo, Settings) && _examined.TryAdd(silo, true))
+        if (!stop.IsCancellationRequested && Receiver.ShowsCrash(silo, Settings) && _examined.TryAdd(silo, true))
         {
             Detached.Start(() => FollowAsync(silo, stop)).Ignore();
         }
@@ -110,38 +110,38 @@ internal sealed partial class CrashWatch(IServiceProvider services, ILogger<Cras
         }
     }
 
-    private bool MayEvict(SiloAddress silo) => Lifelines.ShowsCrash(silo, Settings)
-        && Membership.CurrentSnapshot.GetSiloStatus(silo) == SiloStatus.Active && Witnesses.AreAllGuarded;
+    private bool MayEvict(SiloAddress silo) => Receiver.ShowsCrash(silo, Settings)
+        && Membership.CurrentSnapshot.GetSiloStatus(silo) == SiloStatus.Active && Prober.AreAllGuarded;
 
-    /// <summary>Evicts the silo if the witnesses agree. Returns true if any of them is refused.</summary>
+    /// <summary>Evicts the silo if the observers agree. Returns true if any of them is refused.</summary>
     private async Task<bool> ExamineAsync(SiloAddress silo, CancellationToken stop)
     {
-        if (!Lifelines.HasClosed(silo) && await Witnesses.PingAsync(silo, stop) != Finding.Refuses)
+        if (!Receiver.HasClosed(silo) && await Prober.PingAsync(silo, stop) != Finding.Refuses)
         {
             return false;
         }
 
-        var testimonies = await Witnesses.HearAsync(silo, stop);
-        if (testimonies.Exists(static one => one.Finding == Finding.Answers))
+        var results = await Prober.GatherAsync(silo, stop);
+        if (results.Exists(static one => one.Finding == Finding.Answers))
         {
-            Lifelines.ForgetClose(silo);
+            Receiver.ForgetClose(silo);
         }
 
-        if (WitnessRules.Judge(testimonies, Settings.Orleans.NumVotesForDeathDeclaration, Witnesses.Now) is { } cause)
+        if (CrashRules.Judge(results, Settings.Orleans.NumVotesForDeathDeclaration, Prober.Now) is { } cause)
         {
-            await EvictAsync(silo, cause, testimonies, stop);
+            await EvictAsync(silo, cause, results, stop);
         }
 
-        return testimonies.Exists(static one => one.Finding == Finding.Refuses);
+        return results.Exists(static one => one.Finding == Finding.Refuses);
     }
 
     private async Task EvictAsync(
-        SiloAddress silo, EvictionCause cause, List<Testimony> testimonies, CancellationToken stop)
+        SiloAddress silo, EvictionCause cause, List<ProbeResult> results, CancellationToken stop)
     {
         var evictor = services.GetRequiredService<Evictor>();
-        if (await evictor.TryEvictAsync(silo, cause, testimonies, survey: null, stop) is { } version)
+        if (await evictor.TryEvictAsync(silo, cause, results, survey: null, stop) is { } version)
         {
-            await Witnesses.AnnounceAsync([silo], version, stop);
+            await Prober.AnnounceAsync([silo], version, stop);
         }
     }
 

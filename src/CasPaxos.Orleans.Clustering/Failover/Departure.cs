@@ -15,7 +15,7 @@ internal sealed partial class Departure(IServiceProvider services, LoadedOrleans
     : ILifecycleParticipant<ISiloLifecycle>
 {
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>At this stage, the grains have ended, and the silo still forwards calls.</summary>
     public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
@@ -24,16 +24,16 @@ internal sealed partial class Departure(IServiceProvider services, LoadedOrleans
     /// <summary>Stops this silo's calls to one that is leaving, and waits for those that it has sent.</summary>
     public async Task ReleaseAsync(SiloAddress leaving)
     {
-        var (began, seesCalls) = (Witnesses.Now, OrleansHooks.Fits(orleans, Calls.Client));
+        var (began, seesCalls) = (Prober.Now, OrleansHooks.Fits(orleans, Calls.Client));
         do
         {
             Forget(leaving, Calls.Directory, Calls.DirectoryCache);
             Forget(leaving, Calls.Locator, Calls.LocatorCache);
 
             // The calls of clients pass through this silo without a trace, and need a moment too.
-            await Task.Delay(LookAgain);
+            await Task.Delay(PollInterval);
         }
-        while (seesCalls && WaitsFor(leaving) && Witnesses.Now - began < WaitMax);
+        while (seesCalls && WaitsFor(leaving) && Prober.Now - began < WaitMax);
     }
 
     private void Forget(SiloAddress silo, string service, string member)
@@ -63,7 +63,7 @@ internal sealed partial class Departure(IServiceProvider services, LoadedOrleans
             if (!cancellationToken.IsCancellationRequested
                 && services.GetRequiredService<ISiloStatusOracle>().CurrentStatus == SiloStatus.ShuttingDown)
             {
-                var released = Detached.Run(services.GetRequiredService<Witnesses>().TakeLeaveAsync);
+                var released = Detached.Run(services.GetRequiredService<Prober>().TakeLeaveAsync);
                 released.Ignore();
                 await released.WaitAsync(WaitMax, cancellationToken);
             }

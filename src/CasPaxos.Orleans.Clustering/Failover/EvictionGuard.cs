@@ -3,7 +3,7 @@ namespace CasPaxos.Orleans.Failover;
 /// <summary>A change of the table that declares another silo dead.</summary>
 internal sealed record Eviction(MembershipEntry Entry, string ETag, TableVersion Version, EvictionCause Cause)
 {
-    public IReadOnlyList<Testimony> Testimonies { get; init; } = [];
+    public IReadOnlyList<ProbeResult> Results { get; init; } = [];
 
     /// <summary>A survey of the last moments, if the caller has one. Many evictions can then share it.</summary>
     public SlotSurvey? Survey { get; init; }
@@ -29,9 +29,9 @@ internal sealed record Eviction(MembershipEntry Entry, string ETag, TableVersion
 /// <summary>Gathers the facts for <see cref="EvictionRules"/>, and writes the evictions that they allow.</summary>
 internal sealed class EvictionGuard(
     CasPaxosMembershipTable table,
-    Witnesses witnesses,
+    Prober prober,
     SuspectWatch suspects,
-    Lifelines lifelines,
+    HeartbeatReceiver receiver,
     ReachWatch reach,
     EvictionReports reports,
     ProbeSettings settings,
@@ -69,8 +69,8 @@ internal sealed class EvictionGuard(
         }
 
         var votes = settings.Orleans.NumVotesForDeathDeclaration;
-        var isStale = facts.Cause == EvictionCause.Witnesses
-            && WitnessRules.Judge(eviction.Testimonies, votes, Witnesses.Now) != EvictionCause.Witnesses;
+        var isStale = facts.Cause == EvictionCause.Crash
+            && CrashRules.Judge(eviction.Results, votes, Prober.Now) != EvictionCause.Crash;
         if (isStale || !await table.WriteRowAsync(eviction.Entry, eviction.ETag, eviction.Version, cancellationToken))
         {
             return false;
@@ -94,8 +94,8 @@ internal sealed class EvictionGuard(
 
         // A vote may have waited for a quorum until the suspect was back.
         var answers = cause == EvictionCause.Votes
-            ? witnesses.AnswersAsync(silo, cancellationToken)
-            : Task.FromResult(lifelines.Hears(silo));
+            ? prober.AnswersAsync(silo, cancellationToken)
+            : Task.FromResult(receiver.Hears(silo));
 
         // A joining silo never gets the manifests of dead ones.
         var isJoining = record.Find(self.SiloAddress)?.Status == SiloStatus.Joining;
@@ -103,7 +103,7 @@ internal sealed class EvictionGuard(
 
         // A breakpoint or an outage of all silos stops heartbeats too. Only a closed port shows the end of a process.
         var isLeftOver = isJoining && now - eviction.Entry.IAmAliveTime > staleAfter;
-        var hasEnded = isLeftOver && settings.EvictsOnRefusal && !lifelines.DeniesCrash(silo)
+        var hasEnded = isLeftOver && settings.EvictsOnRefusal && !receiver.DeniesCrash(silo)
             && await Ports.RefusesAsync(silo.Endpoint, cancellationToken);
         return facts with
         {
@@ -111,14 +111,15 @@ internal sealed class EvictionGuard(
                 ?? (nodes is null ? SlotSurvey.Empty : await nodes.TakeAsync(silo, cancellationToken)),
             Answers = await answers,
             PortRefuses = hasEnded
-                || cause is EvictionCause.Witnesses or EvictionCause.RollCall || suspects.Of(silo).Refuses,
+                || cause is EvictionCause.Crash or EvictionCause.UnconfirmedCrash || suspects.Of(silo).Refuses,
             HasClosed = hasEnded
-                || (settings.IsExplicit ? !lifelines.DeniesCrash(silo) : lifelines.ShowsCrash(silo, settings)),
+                || (settings.IsExplicit ? !receiver.DeniesCrash(silo) : receiver.ShowsCrash(silo, settings)),
             PauseLimit = settings.PauseLimit,
-            HasOlderSilos = !settings.IsExplicit && (isJoining ? witnesses.HasOlderSilos : !witnesses.AreAllGuarded),
+            HasOlderSilos = !settings.IsExplicit && (isJoining ? prober.HasOlderSilos : !prober.AreAllGuarded),
             IsLeftOver = isLeftOver,
-            Observed = suspects.Of(silo).ObservedAt(Witnesses.Now),
-            HeartbeatPeriod = witnesses.IsCurrent(silo) ? EvictionRules.HeartbeatPeriod : service.HeartbeatPeriod,
+            Observed = suspects.Of(silo).ObservedAt(Prober.Now),
+            StoredHeartbeatPeriod =
+                prober.IsCurrent(silo) ? EvictionRules.StoredHeartbeatPeriod : service.StoredHeartbeatPeriod,
             Patience = settings.Patience,
         };
     }

@@ -26,14 +26,14 @@ internal sealed partial class EvictionReports(
 
     private static string DescribeEvidence(Eviction eviction, EvictionCase facts)
     {
-        var witnesses = string.Join(
-            ", ", from one in eviction.Testimonies where one.Finding == Finding.Refuses select one.Witness);
+        var observers = string.Join(
+            ", ", from one in eviction.Results where one.Finding == Finding.Refuses select one.Observer);
         var votes = eviction.Entry.SuspectTimes?.DistinctBy(static vote => vote.Item1).Count();
         var cause = facts.Cause switch
         {
             EvictionCause.Votes => $"It has missed Orleans' probes (votes: {votes}).",
             EvictionCause.Request => "The application or its hosting has asked for the eviction.",
-            EvictionCause.Witnesses or EvictionCause.RollCall => $"Its ports refuse connections from {witnesses}.",
+            EvictionCause.Crash or EvictionCause.UnconfirmedCrash => $"Its ports refuse connections from {observers}.",
             EvictionCause.Successor => "A new process has its address or its store.",
             EvictionCause.Restart => "No active silo writes heartbeats or accepts connections.",
             EvictionCause.Silence => "It answers on no connection, and writes no heartbeats.",
@@ -58,7 +58,7 @@ internal sealed partial class EvictionReports(
             "But too many silos were evicted in the last five minutes, so it stays while it may be alive. Start " +
             "those silos again, and check the network and the load.",
         EvictionObstacle.OlderSilos => "But a silo may be of an earlier release, so it gets another minute.",
-        EvictionObstacle.RollCall => "But too few silos can confirm this, so it gets time for a heartbeat.",
+        EvictionObstacle.Unconfirmed => "But too few silos can confirm this, so it gets time for a heartbeat.",
         _ => throw new UnreachableException(),
     };
 

@@ -10,18 +10,18 @@ internal sealed class Evictor(
     /// <summary>Returns the version of the table that has the eviction; null if this call has made none.</summary>
     /// <param name="silo">The suspect.</param>
     /// <param name="cause">Only silence and a request evict a silo that is joining or leaving (rule F3).</param>
-    /// <param name="testimonies">What the witnesses have found.</param>
+    /// <param name="results">What the observers have found.</param>
     /// <param name="survey">A survey of the last moments; null to take one.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     public async Task<long?> TryEvictAsync(
         SiloAddress silo,
         EvictionCause cause,
-        IReadOnlyList<Testimony> testimonies,
+        IReadOnlyList<ProbeResult> results,
         SlotSurvey? survey,
         CancellationToken cancellationToken)
     {
         // Other silos may evict other suspects at the same time, so a lost race is repeated.
-        var began = Witnesses.Now;
+        var began = Prober.Now;
         for (string? tried = null; ;)
         {
             var read = await table.ReadRowAsync(silo, cancellationToken);
@@ -41,8 +41,8 @@ internal sealed class Evictor(
             tried = read.Version.VersionEtag;
             var eviction = Eviction.Declare(entry, etag, read.Version, cause, self.SiloAddress, DateTime.UtcNow) with
             {
-                Testimonies = testimonies,
-                Survey = Witnesses.Now - began < Suspicion.Round ? survey : null,
+                Results = results,
+                Survey = Prober.Now - began < Suspicion.Round ? survey : null,
             };
             if (await guard.TryEvictAsync(eviction, cancellationToken))
             {

@@ -40,10 +40,11 @@ internal static class FailoverHosting
         services.AddSingleton<IOptionsFactory<ClusterMembershipOptions>>(
             static provider => provider.GetRequiredService<ProbeSettings>());
         services.AddSingleton<EvictionHistory>().AddSingleton<EvictionReports>().AddSingleton<EvictionGuard>();
-        services.AddSingleton<SuspectWatch>().AddSingleton<Witnesses>().AddSingleton<Evictor>();
+        services.AddSingleton<SuspectWatch>().AddSingleton<Prober>().AddSingleton<Evictor>();
         services.AddGrainService<WitnessService>();
-        services.AddSingleton<IGrainPropertiesProvider, Witnesses.Label>();
-        services.AddParticipant<Lifelines>().AddParticipant<Pulses>().AddParticipant<RollCallAnswers>();
+        services.AddSingleton<IGrainPropertiesProvider, Prober.Label>();
+        services.AddParticipant<HeartbeatReceiver>().AddParticipant<HeartbeatSender>();
+        services.AddParticipant<HeartbeatResponder>();
         services.AddParticipant<CrashWatch>().AddParticipant<SilenceWatch>().AddParticipant<Departure>();
         services.AddParticipant<ReachWatch>();
         services.AddSingleton<ILivenessSource>(static provider => provider.GetRequiredService<ReachWatch>());
@@ -53,9 +54,9 @@ internal static class FailoverHosting
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             static provider => provider.GetRequiredService<StartWarnings>());
 
-        // Before TLS and the handshake, which would take a lifeline for an intruder.
-        ConnectionHooks.Add<Lifelines>(
-            services, ConnectionKind.FromSilo, HookOrder.First, static lifelines => lifelines.AcceptAsync);
+        // Before TLS and the handshake, which would take a heartbeat connection for an intruder.
+        ConnectionHooks.Add<HeartbeatReceiver>(
+            services, ConnectionKind.FromSilo, HookOrder.First, static receiver => receiver.AcceptAsync);
         ConnectionHooks.Add<CrashWatch>(services, ConnectionKind.FromSilo, HookOrder.AsAdded, Watch);
         ConnectionHooks.Add<CrashWatch>(services, ConnectionKind.ToSilo, HookOrder.AsAdded, Watch);
     }

@@ -6,18 +6,20 @@ namespace CasPaxos.Orleans.Failover;
 internal enum GreetingKind : byte
 {
     /// <summary>Asks whether a certain silo runs here.</summary>
-    Knock = 1,
+    Probe = 1,
 
-    /// <summary>Pulses follow. The system closes the connection in order when the process ends.</summary>
-    Lifeline = 2,
+    /// <summary>Heartbeats follow. The system closes the connection in order when the process ends.</summary>
+    Heartbeats = 2,
 
-    /// <summary>Pulses follow. The system resets the connection when the process ends, as Windows does.</summary>
-    AbruptLifeline = 3,
+    /// <summary>Heartbeats follow. The system resets the connection when the process ends, as Windows does.</summary>
+    AbruptHeartbeats = 3,
 }
 
 /// <summary>The first bytes of a connection to a silo's port that is not for Orleans.</summary>
 /// <param name="Kind">What it is for.</param>
-/// <param name="Token">Names the sender of a lifeline, or the generation of the silo that a knock is for.</param>
+/// <param name="Token">
+/// Names the sender of a heartbeat connection, or the generation of the silo that a probe is for.
+/// </param>
 internal readonly record struct Greeting(GreetingKind Kind, Guid Token)
 {
     public const int Bytes = 21;
@@ -25,11 +27,11 @@ internal readonly record struct Greeting(GreetingKind Kind, Guid Token)
     /// <summary>Neither Orleans, nor TLS, nor the handshake of silos begins so.</summary>
     public static ReadOnlySpan<byte> Mark => "CPL1"u8;
 
-    /// <summary>The answer to a knock. No other server at a reused address gives it, not even by an echo.</summary>
+    /// <summary>The answer to a probe. No other server at a reused address gives it, not even by an echo.</summary>
     public static ReadOnlySpan<byte> Answer => "CPL1here"u8;
 
-    public static Greeting KnockFor(SiloAddress silo) =>
-        new(GreetingKind.Knock, new Guid(silo.Generation, 0, 0, new byte[8]));
+    public static Greeting ProbeFor(SiloAddress silo) =>
+        new(GreetingKind.Probe, new Guid(silo.Generation, 0, 0, new byte[8]));
 
     public static bool Begins(ReadOnlySequence<byte> bytes) => new SequenceReader<byte>(bytes).IsNext(Mark);
 

@@ -16,12 +16,12 @@ internal static class Ports
         await VisitAsync(port, static (_, _) => Task.FromResult(Finding.Answers), cancellationToken) == Finding.Answers;
 
     /// <summary>Asks whether this very silo runs. The kernel also accepts for a frozen one, or a stranger.</summary>
-    public static Task<Finding> KnockAsync(SiloAddress silo) => VisitAsync(
+    public static Task<Finding> ProbeAsync(SiloAddress silo) => VisitAsync(
         silo.Endpoint,
         async (socket, limit) =>
         {
             await using var stream = new NetworkStream(socket);
-            await stream.WriteAsync(Greeting.KnockFor(silo).Encode(), limit);
+            await stream.WriteAsync(Greeting.ProbeFor(silo).Encode(), limit);
             var answer = new byte[Greeting.Answer.Length];
             await stream.ReadExactlyAsync(answer, limit);
             return Greeting.Answer.SequenceEqual(answer) ? Finding.Answers : Finding.Unsure;

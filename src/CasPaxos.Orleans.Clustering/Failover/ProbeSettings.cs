@@ -52,7 +52,7 @@ internal sealed class ProbeSettings(
     /// <inheritdoc cref="EvictionCase.Patience"/>
     public TimeSpan Patience => !IsExplicit ? EvictionRules.PatienceDefault : Clamp(
         Orleans.MaxProbeTimeout * Orleans.NumMissedProbesLimit,
-        EvictionRules.RollCallTime,
+        EvictionRules.CrashGracePeriod,
         EvictionRules.PatienceDefault);
 
     /// <summary>For how long a silo may answer no calls (rule F12). Explicit probes can only make it longer.</summary>
@@ -68,7 +68,7 @@ internal sealed class ProbeSettings(
     /// For how long a starting silo must find all others silent, unless they have ended. The last heartbeat may have
     /// come a whole period before they went away.
     /// </summary>
-    public TimeSpan RestartPatience => (PauseLimit + EvictionRules.HeartbeatPeriod + EvictionRules.Grace)
+    public TimeSpan RestartPatience => (PauseLimit + EvictionRules.StoredHeartbeatPeriod + EvictionRules.GracePeriod)
         ?? (Evicts && !EvictsOnRefusal ? Patience : TimeSpan.Zero);
 
     /// <summary>Above 20 s, taking over a lock would not fit into Orleans' timeout for an activation.</summary>

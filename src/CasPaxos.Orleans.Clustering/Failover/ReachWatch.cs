@@ -24,13 +24,13 @@ internal sealed partial class ReachWatch(IServiceProvider services, ILogger<Reac
     /// <summary>Of the latest report that this silo is missed; null while it reaches a peer.</summary>
     private ETag? _report;
 
-    public string? Problem => Use(static reach => reach.IsCutOff(Witnesses.Now))
+    public string? Problem => Use(static reach => reach.IsCutOff(Prober.Now))
         ? "This silo reaches no other silo, although they reach each other. Check the network, and restart the process."
         : null;
 
-    private Witnesses Witnesses => field ??= services.GetRequiredService<Witnesses>();
+    private Prober Prober => field ??= services.GetRequiredService<Prober>();
 
-    private Lifelines Lifelines => field ??= services.GetRequiredService<Lifelines>();
+    private HeartbeatReceiver Receiver => field ??= services.GetRequiredService<HeartbeatReceiver>();
 
     private ProbeSettings Settings => field ??= services.GetRequiredService<ProbeSettings>();
 
@@ -42,9 +42,9 @@ internal sealed partial class ReachWatch(IServiceProvider services, ILogger<Reac
 
     /// <summary>Returns all unreachable silos if this one must go; otherwise null.</summary>
     public List<SiloAddress>? Accuse(SiloAddress silo) =>
-        Use(reach => reach.FindUseless(Witnesses.Now).Contains(silo) ? reach.FindUnreachable(Witnesses.Now) : null);
+        Use(reach => reach.FindUseless(Prober.Now).Contains(silo) ? reach.FindUnreachable(Prober.Now) : null);
 
-    public SiloAddress[] FindUnreachable() => [.. Use(static reach => reach.FindUnreachable(Witnesses.Now))];
+    public SiloAddress[] FindUnreachable() => [.. Use(static reach => reach.FindUnreachable(Prober.Now))];
 
     protected override async Task RunAsync(CancellationToken stop)
     {
@@ -69,16 +69,17 @@ internal sealed partial class ReachWatch(IServiceProvider services, ILogger<Reac
     private async Task RunRoundAsync(CancellationToken stop)
     {
         // A silo without a guard has no service to call, so it is left to Orleans' votes (rule F8).
-        var peers = Witnesses.FindOthers(SiloStatus.Active).Where(silo => Witnesses.HasGuard(silo) != false).ToList();
-        var (pulses, suspects) = (services.GetRequiredService<Pulses>(), services.GetRequiredService<SuspectWatch>());
-        var troubled = suspects.All.Concat(peers.Where(silo => Lifelines.Misses(silo) || pulses.IsBroken(silo)))
+        var peers = Prober.FindOthers(SiloStatus.Active).Where(silo => Prober.HasGuard(silo) != false).ToList();
+        var sender = services.GetRequiredService<HeartbeatSender>();
+        var suspects = services.GetRequiredService<SuspectWatch>();
+        var troubled = suspects.All.Concat(peers.Where(silo => Receiver.Misses(silo) || sender.IsBroken(silo)))
             .ToHashSet();
-        var now = Witnesses.Now;
+        var now = Prober.Now;
         foreach (var silo in Use(reach => reach.BeginRound(now, peers, troubled.Contains)))
         {
             if (Use(reach => reach.IsInDoubt(now, silo)))
             {
-                Detached.Start(() => KnockAsync(silo)).Ignore();
+                Detached.Start(() => ProbeAsync(silo)).Ignore();
             }
 
             // Orleans logs each call that times out.
@@ -90,16 +91,16 @@ internal sealed partial class ReachWatch(IServiceProvider services, ILogger<Reac
         }
 
         _calls.Keys.Except(peers).ToList().ForEach(silo => _calls.Remove(silo));
-        if (!Use(static reach => reach.NeedsLook))
+        if (!Use(static reach => reach.NeedsCheck))
         {
             _report = null;
             return;
         }
 
-        await LookAsync(stop);
-        if (_evicting.IsCompleted && Use(static reach => reach.FindUseless(Witnesses.Now)) is [_, ..] useless)
+        await CheckAsync(stop);
+        if (_evicting.IsCompleted && Use(static reach => reach.FindUseless(Prober.Now)) is [_, ..] useless)
         {
-            // It must not delay the next look so long that the time counts anew.
+            // It must not delay the next check so long that the time counts anew.
             _evicting = Detached.Start(() => EvictAsync(useless, stop));
             _evicting.Ignore();
         }
@@ -111,14 +112,14 @@ internal sealed partial class ReachWatch(IServiceProvider services, ILogger<Reac
     /// </summary>
     private async Task CallAsync(SiloAddress silo, bool isFirst)
     {
-        var sentAt = Witnesses.Now;
+        var sentAt = Prober.Now;
         var answers = await Task.WhenAll(Enumerable.Range(0, Pings).Select(_ => Calls.AnswersAsync(silo)));
         if (!isFirst || answers.Contains(false))
         {
             return;
         }
 
-        if (Witnesses.Now - sentAt <= Settings.AnswerMax)
+        if (Prober.Now - sentAt <= Settings.AnswerMax)
         {
             Note(reach => reach.OnAnswer(silo));
         }
@@ -128,21 +129,21 @@ internal sealed partial class ReachWatch(IServiceProvider services, ILogger<Reac
         }
     }
 
-    private async Task KnockAsync(SiloAddress silo)
+    private async Task ProbeAsync(SiloAddress silo)
     {
-        if (await Witnesses.KnockAsync(silo) == Finding.Answers && !Lifelines.Misses(silo))
+        if (await Prober.ProbeAsync(silo) == Finding.Answers && !Receiver.Misses(silo))
         {
-            var isHeard = Lifelines.Hears(silo);
-            Note(reach => reach.OnConnected(Witnesses.Now, silo, isHeard));
+            var isHeard = Receiver.Hears(silo);
+            Note(reach => reach.OnConnected(Prober.Now, silo, isHeard));
         }
     }
 
-    private async Task LookAsync(CancellationToken stop)
+    private async Task CheckAsync(CancellationToken stop)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
         limit.CancelAfter(WatchTime.GapMax);
         var record = await Table.ReadRecordAsync(limit.Token);
-        Note(static reach => reach.OnLook(Witnesses.Now));
+        Note(static reach => reach.OnCheck(Prober.Now));
 
         // No gossip tells a silo that is cut off of its own eviction.
         if (record?.Version > Membership.CurrentSnapshot.Version.Value)
@@ -151,7 +152,7 @@ internal sealed partial class ReachWatch(IServiceProvider services, ILogger<Reac
         }
 
         await Task.WhenAll(
-            from silo in Use(static reach => reach.FindMissed(Witnesses.Now))
+            from silo in Use(static reach => reach.FindMissed(Prober.Now))
             select Table.UpdateIAmAliveAsync(
                 new() { SiloAddress = ReportOn(silo), IAmAliveTime = DateTime.UtcNow }, limit.Token));
         await ReadReportAsync(limit.Token);
@@ -161,23 +162,23 @@ internal sealed partial class ReachWatch(IServiceProvider services, ILogger<Reac
     private async Task ReadReportAsync(CancellationToken cancellationToken)
     {
         var (before, self) = (_report, services.GetRequiredService<ILocalSiloDetails>().SiloAddress);
-        _report = Use(static reach => reach.ReachesNobody(Witnesses.Now))
+        _report = Use(static reach => reach.ReachesNobody(Prober.Now))
             ? await Table.ReadBeatAsync(ReportOn(self), cancellationToken)
             : null;
         if (before is not null && _report is { IsAbsent: false } && _report != before)
         {
-            Note(static reach => reach.OnMissed(Witnesses.Now));
+            Note(static reach => reach.OnMissed(Prober.Now));
         }
     }
 
     private async Task EvictAsync(List<SiloAddress> useless, CancellationToken stop)
     {
         var evictor = services.GetRequiredService<Evictor>();
-        if (Use(static reach => reach.NeedsWitness(Witnesses.Now)))
+        if (Use(static reach => reach.NeedsConfirmation(Prober.Now)))
         {
-            var witnesses = Witnesses.FindOthers(SiloStatus.Active).Except(FindUnreachable()).Shuffle()
-                .Take(Witnesses.PeersMax);
-            var confirmed = await Task.WhenAll(witnesses.Select(Calls.FindUnreachableAsync));
+            var peers = Prober.FindOthers(SiloStatus.Active).Except(FindUnreachable()).Shuffle()
+                .Take(Prober.PeersMax);
+            var confirmed = await Task.WhenAll(peers.Select(Calls.FindUnreachableAsync));
             useless = [.. useless.Intersect(confirmed.SelectMany(static silos => silos))];
         }
 
@@ -185,7 +186,7 @@ internal sealed partial class ReachWatch(IServiceProvider services, ILogger<Reac
         {
             if (await evictor.TryEvictAsync(silo, EvictionCause.Unreachable, [], survey: null, stop) is { } version)
             {
-                await Witnesses.AnnounceAsync([silo], version, stop);
+                await Prober.AnnounceAsync([silo], version, stop);
             }
         }
     }
@@ -212,11 +213,11 @@ internal sealed partial class ReachWatch(IServiceProvider services, ILogger<Reac
     private sealed class Caller(IServiceProvider services) : GrainServiceClient<IWitnessService>(services)
     {
         /// <summary>A silo that is late, or of an earlier release, confirms nothing.</summary>
-        public async Task<SiloAddress[]> FindUnreachableAsync(SiloAddress witness)
+        public async Task<SiloAddress[]> FindUnreachableAsync(SiloAddress peer)
         {
             try
             {
-                var call = GetGrainService(witness).FindUnreachableAsync();
+                var call = GetGrainService(peer).FindUnreachableAsync();
                 call.Ignore();
                 return await call.WaitAsync(Suspicion.Round);
             }

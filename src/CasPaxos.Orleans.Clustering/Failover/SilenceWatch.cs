@@ -10,24 +10,24 @@ namespace CasPaxos.Orleans.Failover;
 internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<SilenceWatch> logger)
     : FailoverTask(ServiceLifecycleStage.AfterRuntimeGrainServices)
 {
-    /// <summary>A suspect that answers within this time costs no look at the registers.</summary>
+    /// <summary>A suspect that answers within this time costs no read of the registers.</summary>
     private static readonly TimeSpan AnswerWait = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>Evictions must not delay the next look so long that silence counts anew.</summary>
+    /// <summary>Evictions must not delay the next check so long that silence counts anew.</summary>
     private static readonly TimeSpan EvictingMax = TimeSpan.FromSeconds(1.5);
 
     /// <summary>Between two sweeps, and two calls through Orleans to a silo that has not answered the first.</summary>
     private static readonly TimeSpan RepeatAfter = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<SiloAddress, (Task Answer, TimeSpan At)> _calls = [];
-    private readonly RollSharing<SiloAddress, ETag> _rolls = new();
+    private readonly RequestSharing<SiloAddress, ETag> _sharing = new();
     private TimeSpan? _sweptAt;
 
     private SuspectWatch Suspects => field ??= services.GetRequiredService<SuspectWatch>();
 
-    private Witnesses Witnesses => field ??= services.GetRequiredService<Witnesses>();
+    private Prober Prober => field ??= services.GetRequiredService<Prober>();
 
-    private Lifelines Lifelines => field ??= services.GetRequiredService<Lifelines>();
+    private HeartbeatReceiver Receiver => field ??= services.GetRequiredService<HeartbeatReceiver>();
 
     private ProbeSettings Settings => field ??= services.GetRequiredService<ProbeSettings>();
 
@@ -53,10 +53,10 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
 
     private async Task RunRoundAsync(CancellationToken stop)
     {
-        _rolls.BeginRound();
+        _sharing.BeginRound();
         if (ChooseSuspects() is not [_, ..] all)
         {
-            _rolls.OnCalm();
+            _sharing.OnCalm();
             return;
         }
 
@@ -65,15 +65,15 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
         SlotSurvey? survey = null;
         if (Array.FindAll(all, silo => !Suspects.Of(silo).Lives) is [_, ..] silent)
         {
-            Witnesses.AskAround(silent).ToList().ForEach(answer => Detached.Start(() => NoteAsync(answer)).Ignore());
+            Prober.AskAround(silent).ToList().ForEach(answer => Detached.Start(() => NoteAsync(answer)).Ignore());
             Sweep(silent.Length);
             try
             {
-                survey = await LookAsync(silent, stop);
+                survey = await CheckAsync(silent, stop);
             }
             catch (Exception)
             {
-                _rolls.OnFailure();
+                _sharing.OnFailure();
                 Array.ForEach(all, silo => Suspects.Update(silo, static one => one.AfterFailure()));
                 throw;
             }
@@ -84,8 +84,8 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
 
     private SiloAddress[] ChooseSuspects()
     {
-        var (members, now) = (Membership.CurrentSnapshot, Witnesses.Now);
-        var overdue = Lifelines.FindOverdue(members);
+        var (members, now) = (Membership.CurrentSnapshot, Prober.Now);
+        var overdue = Receiver.FindOverdue(members);
         if (!Settings.IsExplicit)
         {
             overdue.ForEach(Suspects.Add);
@@ -106,36 +106,36 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
 
     private void Sweep(int silent)
     {
-        if (Suspicion.NeedsSweep(silent) && !Settings.IsExplicit && !(Witnesses.Now - _sweptAt < RepeatAfter))
+        if (Suspicion.NeedsSweep(silent) && !Settings.IsExplicit && !(Prober.Now - _sweptAt < RepeatAfter))
         {
-            _sweptAt = Witnesses.Now;
+            _sweptAt = Prober.Now;
 
             // A silo without a guard can answer no question, so it is left to Orleans' votes (rule F8).
-            Witnesses.FindOthers(SiloStatus.Active, SiloStatus.ShuttingDown)
-                .Where(silo => Witnesses.HasGuard(silo) != false).ToList().ForEach(Suspects.Add);
+            Prober.FindOthers(SiloStatus.Active, SiloStatus.ShuttingDown)
+                .Where(silo => Prober.HasGuard(silo) != false).ToList().ForEach(Suspects.Add);
         }
     }
 
     /// <summary>Does not wait, because an answer counts whenever it comes.</summary>
     private void Ask(SiloAddress silo)
     {
-        if (Lifelines.Hears(silo))
+        if (Receiver.Hears(silo))
         {
             OnAnswer(silo);
             return;
         }
 
         Detached.Start(() => NoteAsync(
-            silo, Witnesses.KnockAsync(silo), static (one, finding) => one with { Knock = finding })).Ignore();
-        if (Witnesses.HasGuard(silo) == false)
+            silo, Prober.ProbeAsync(silo), static (one, finding) => one with { Probe = finding })).Ignore();
+        if (Prober.HasGuard(silo) == false)
         {
-            Suspects.Update(silo, static one => one with { Call = one.Knock }); // It has no service to call.
+            Suspects.Update(silo, static one => one with { Call = one.Probe }); // It has no service to call.
         }
         else if (!_calls.TryGetValue(silo, out var last) || last.Answer.IsCompleted
-            || Witnesses.Now - last.At >= RepeatAfter)
+            || Prober.Now - last.At >= RepeatAfter)
         {
-            var call = NoteAsync(silo, Witnesses.CallAsync(silo), static (one, finding) => one with { Call = finding });
-            _calls[silo] = (call, Witnesses.Now);
+            var call = NoteAsync(silo, Prober.CallAsync(silo), static (one, finding) => one with { Call = finding });
+            _calls[silo] = (call, Prober.Now);
         }
     }
 
@@ -145,7 +145,7 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
         Suspects.Update(silo, one => note(one, finding));
         if (finding == Finding.Answers)
         {
-            Lifelines.ForgetClose(silo);
+            Receiver.ForgetClose(silo);
             OnAnswer(silo);
         }
     }
@@ -154,20 +154,20 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
 
     private void OnAnswer(SiloAddress silo) => Suspects.Update(silo, static one => one.AfterAnswer());
 
-    private async Task<SlotSurvey> LookAsync(SiloAddress[] silent, CancellationToken stop)
+    private async Task<SlotSurvey> CheckAsync(SiloAddress[] silent, CancellationToken stop)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
         limit.CancelAfter(WatchTime.GapMax);
         var asking = services.GetService<INodeSurvey>()?.TakeAsync(silent[0], limit.Token)
             ?? Task.FromResult(SlotSurvey.Empty);
         asking.Ignore();
-        if (Array.Exists(silent, silo => Suspects.Of(silo).NeedsRollCall || Lifelines.HasClosed(silo)))
+        if (Array.Exists(silent, silo => Suspects.Of(silo).NeedsRequest || Receiver.HasClosed(silo)))
         {
-            await CallRollAsync(silent, limit.Token);
+            await RequestHeartbeatsAsync(silent, limit.Token);
         }
 
         var rows = await Task.WhenAll(silent.Select(silo => Table.ReadRowAsync(silo, limit.Token)));
-        var (survey, now) = (await asking, Witnesses.Now);
+        var (survey, now) = (await asking, Prober.Now);
         foreach (var (silo, read) in silent.Zip(rows))
         {
             if (read.Members is not [({ Status: not SiloStatus.Dead } entry, _)])
@@ -180,32 +180,32 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
 
             Suspects.Update(silo, one => survey.HasAnswerOf(silo.ToParsableString())
                 ? one.AfterAnswer()
-                : one.AfterLook(now, entry.IAmAliveTime));
+                : one.AfterCheck(now, entry.IAmAliveTime));
         }
 
         return survey;
     }
 
-    private async Task CallRollAsync(SiloAddress[] silent, CancellationToken stop)
+    private async Task RequestHeartbeatsAsync(SiloAddress[] silent, CancellationToken stop)
     {
-        if (_rolls.MayShare(silent) && _rolls.TryShare(await Table.ReadRollCallAsync(stop), silent))
+        if (_sharing.MayShare(silent) && _sharing.TryShare(await Table.ReadHeartbeatRequestAsync(stop), silent))
         {
             return;
         }
 
-        var began = Witnesses.Now;
+        var began = Prober.Now;
         try
         {
-            await Table.CallRollAsync(stop);
+            await Table.RequestHeartbeatsAsync(stop);
         }
         finally
         {
-            _rolls.OnCalled(Witnesses.Now - began);
+            _sharing.OnRequested(Prober.Now - began);
         }
 
-        if (_rolls.IsSlow)
+        if (_sharing.IsSlow)
         {
-            _rolls.OnRead(await Table.ReadRollCallAsync(stop), silent);
+            _sharing.OnRead(await Table.ReadHeartbeatRequestAsync(stop), silent);
         }
     }
 
@@ -213,14 +213,14 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
     {
         var self = services.GetRequiredService<ILocalSiloDetails>();
         var evictor = services.GetRequiredService<Evictor>();
-        var (began, evicted) = (Witnesses.Now, new Dictionary<SiloAddress, long>());
+        var (began, evicted) = (Prober.Now, new Dictionary<SiloAddress, long>());
         try
         {
-            foreach (var silo in all.Shuffle().TakeWhile(_ => Witnesses.Now - began < EvictingMax))
+            foreach (var silo in all.Shuffle().TakeWhile(_ => Prober.Now - began < EvictingMax))
             {
                 // As in Orleans, a silo that is leaving evicts nobody.
-                Testimony own = new(self.Name, Suspects.Of(silo).Knock, began);
-                if (Suspects.Of(silo).FindCause(Witnesses.Now, Settings.PauseLimit) is { } cause
+                ProbeResult own = new(self.Name, Suspects.Of(silo).Probe, began);
+                if (Suspects.Of(silo).FindCause(Prober.Now, Settings.PauseLimit) is { } cause
                     && !Membership.CurrentSnapshot.GetSiloStatus(self.SiloAddress).IsTerminating()
                     && await evictor.TryEvictAsync(silo, cause, [own], survey, stop) is { } version)
                 {
@@ -232,11 +232,11 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
         {
             if (evicted.Count > 0)
             {
-                Detached.Start(() => Witnesses.AnnounceAsync(evicted.Keys, evicted.Values.Max(), stop)).Ignore();
+                Detached.Start(() => Prober.AnnounceAsync(evicted.Keys, evicted.Values.Max(), stop)).Ignore();
             }
         }
     }
 
-    [LoggerMessage(3065, LogLevel.Debug, "The silent silos could not be looked at, so their silence counts anew.")]
+    [LoggerMessage(3065, LogLevel.Debug, "The silent silos could not be checked, so their silence counts anew.")]
     private partial void LogFailed(Exception failure);
 }

@@ -66,7 +66,7 @@ internal sealed class SuspectWatch(EvictionReports reports, HealthSources? healt
     {
         lock (_gate)
         {
-            var suspicion = Of(eviction.Silo).AfterRefusal(Witnesses.Now, facts.Cause);
+            var suspicion = Of(eviction.Silo).AfterRefusal(Prober.Now, facts.Cause);
             _suspicions[eviction.Silo] = obstacle == EvictionObstacle.Answers ? suspicion.AfterAnswer() : suspicion;
 
             // Orleans often votes a little before the limit ends. That is no news, unless the silo is alive.

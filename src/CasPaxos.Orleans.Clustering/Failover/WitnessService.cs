@@ -4,7 +4,10 @@ using Orleans.Services;
 
 namespace CasPaxos.Orleans.Failover;
 
-/// <summary>What silos ask each other when one ends. Orleans derives its address from the full name.</summary>
+/// <summary>
+/// What silos ask each other, such as indirect probes. Orleans derives its address from the full name, so that name is
+/// released.
+/// </summary>
 [Alias("caspaxos.IWitnessService")]
 internal interface IWitnessService : IGrainService
 {
@@ -23,11 +26,13 @@ internal interface IWitnessService : IGrainService
     [Alias("Release")]
     Task ReleaseAsync(SiloAddress leaving);
 
-    /// <summary>Returns the token for the lifeline of a silo. Only a silo that announces lifelines has this.</summary>
+    /// <summary>
+    /// Returns the token for the heartbeat connection of a silo. Only a silo that sends heartbeats has this.
+    /// </summary>
     [Alias("Expect")]
     Task<Guid> ExpectAsync(SiloAddress silo);
 
-    /// <summary>Returns the suspects that answer this silo. Only a silo that announces lifelines has this.</summary>
+    /// <summary>Returns the suspects that answer this silo. Only a silo that sends heartbeats has this.</summary>
     [Alias("FindLiving")]
     Task<SiloAddress[]> FindLivingAsync(SiloAddress[] suspects);
 
@@ -43,7 +48,7 @@ internal sealed class WitnessService(GrainId id, Silo silo, ILoggerFactory logge
     public Task PingAsync() => Task.CompletedTask;
 
     public async Task<int> ExamineAsync(SiloAddress suspect, int? slot) => (int)await Task.Run(
-        () => services.GetRequiredService<Witnesses>().ExamineAsync(suspect, slot, CancellationToken.None));
+        () => services.GetRequiredService<Prober>().ExamineAsync(suspect, slot, CancellationToken.None));
 
     public Task RefreshAsync(long version)
     {
@@ -55,10 +60,10 @@ internal sealed class WitnessService(GrainId id, Silo silo, ILoggerFactory logge
         Detached.Run(() => services.GetRequiredService<Departure>().ReleaseAsync(leaving));
 
     public Task<Guid> ExpectAsync(SiloAddress silo) =>
-        Task.FromResult(services.GetRequiredService<Lifelines>().Expect(silo));
+        Task.FromResult(services.GetRequiredService<HeartbeatReceiver>().Expect(silo));
 
     public Task<SiloAddress[]> FindLivingAsync(SiloAddress[] suspects) =>
-        Detached.Run(() => services.GetRequiredService<Witnesses>().FindLivingAsync(suspects));
+        Detached.Run(() => services.GetRequiredService<Prober>().FindLivingAsync(suspects));
 
     public Task<SiloAddress[]> FindUnreachableAsync() =>
         Task.FromResult(services.GetRequiredService<ReachWatch>().FindUnreachable());
@@ -67,5 +72,5 @@ internal sealed class WitnessService(GrainId id, Silo silo, ILoggerFactory logge
         context.SourceId is { } caller && (!caller.IsClient()
             || caller.Key.ToString().StartsWith(OrleansInternals.HostedClientPrefix, StringComparison.Ordinal))
             ? context.Invoke()
-            : throw new UnauthorizedAccessException("Only silos may ask for witnesses.");
+            : throw new UnauthorizedAccessException("Only silos may ask for probes.");
 }

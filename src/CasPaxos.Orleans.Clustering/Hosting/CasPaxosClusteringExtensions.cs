@@ -130,7 +130,7 @@ public static class CasPaxosClusteringExtensions
             cluster,
             options.TimeLimit)
         {
-            HeartbeatPeriod = membership.IAmAliveTablePublishTimeout,
+            StoredHeartbeatPeriod = membership.IAmAliveTablePublishTimeout,
         };
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using System.Text.Json;
+using CasPaxos.Orleans.Failover;
 using CasPaxos.Orleans.Overviews;
 using CasPaxos.Registers;
 
@@ -38,5 +39,13 @@ internal sealed class EvictionTelemetry(HostMeter meter)
     public void Count(EvictionNote note, Enum reason) => _evictions.Active.Add(
         1,
         new("outcome", note.IsRefused ? "refused" : "evicted"),
-        new("reason", JsonNamingPolicy.SnakeCaseLower.ConvertName($"{reason}")));
+        new("reason", TagOf(reason)));
+
+    /// <summary>Returns the released name of a cause or an obstacle, on which dashboards and alerts rely.</summary>
+    public static string TagOf(Enum reason) => reason switch
+    {
+        EvictionCause.Crash => "witnesses",
+        EvictionCause.UnconfirmedCrash or EvictionObstacle.Unconfirmed => "roll_call",
+        _ => JsonNamingPolicy.SnakeCaseLower.ConvertName($"{reason}"),
+    };
 }

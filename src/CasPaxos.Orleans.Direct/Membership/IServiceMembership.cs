@@ -7,7 +7,7 @@ namespace CasPaxos.Orleans.Direct;
 internal interface IServiceMembership
 {
     /// <summary>The longest time between two heartbeats of a running silo, while they are read.</summary>
-    TimeSpan HeartbeatPeriod { get; }
+    TimeSpan StoredHeartbeatPeriod { get; }
 
     /// <summary>
     /// Returns a value that changes with each heartbeat, for those of the silos that another cluster has not declared

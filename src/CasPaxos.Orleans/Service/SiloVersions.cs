@@ -12,7 +12,7 @@ internal sealed class SiloVersions(IClusterMembershipService membership, ICluste
     internal const string ProtocolProperty = "caspaxos.protocol";
 
     private const string SoftwareProperty = "caspaxos.version";
-    private const string RollCallProperty = "caspaxos.roll-call";
+    private const string HeartbeatRequestProperty = "caspaxos.roll-call";
     private const string ClockProperty = "caspaxos.clock";
     private const string ReachProperty = "caspaxos.reach";
     private const string ExpiryProperty = "caspaxos.team-expiry";
@@ -47,7 +47,8 @@ internal sealed class SiloVersions(IClusterMembershipService membership, ICluste
     public bool HasService(SiloAddress silo) => FindProperties(silo) is not null;
 
     /// <summary>False if a silo may need frequent heartbeats without asking for them, as those of 5e1264c do.</summary>
-    public bool CallsRoll(SiloAddress silo) => FindProperties(silo)?.Properties.ContainsKey(RollCallProperty) == true;
+    public bool RequestsHeartbeats(SiloAddress silo) =>
+        FindProperties(silo)?.Properties.ContainsKey(HeartbeatRequestProperty) == true;
 
     /// <summary>False if a silo lacks <see cref="IStoreProbeGrain.TimeAsync"/>, as those of release 0.3 do.</summary>
     public bool TellsTime(SiloAddress silo) => FindProperties(silo)?.Properties.ContainsKey(ClockProperty) == true;
@@ -81,7 +82,7 @@ internal sealed class SiloVersions(IClusterMembershipService membership, ICluste
             if (grainType == SlotLabel.AcceptorType)
             {
                 properties[SoftwareProperty] = Versions.Software;
-                properties[RollCallProperty] = "true";
+                properties[HeartbeatRequestProperty] = "true";
                 properties[ClockProperty] = "true";
                 properties[ReachProperty] = "true";
                 properties[ExpiryProperty] = "true";

@@ -17,7 +17,7 @@ public sealed class CrashTests(ITestOutputHelper output)
         await using var postgres = await RegisterDatabases.StartAsync();
         await using var silos = await SiloProcessCluster.StartAsync(
             postgres, new SiloProcessClusterOptions { MembershipInRegisters = true });
-        await Task.Delay(TimeSpan.FromSeconds(3)); // The lifelines open.
+        await Task.Delay(TimeSpan.FromSeconds(3)); // The heartbeat connections open.
 
         await CrashAsync(2);
         var (evidence, time) = await CrashAsync(1);

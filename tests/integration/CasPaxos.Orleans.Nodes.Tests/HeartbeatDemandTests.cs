@@ -23,14 +23,14 @@ public sealed class HeartbeatDemandTests
     }
 
     [Fact]
-    public async Task Each_roll_call_is_answered_also_if_the_caller_is_not_in_the_table()
+    public async Task Each_heartbeat_request_is_answered_also_if_the_caller_is_not_in_the_table()
     {
         await AddAsync(port: 1, SiloStatus.Active);
         for (var call = 0; call < 3; call++)
         {
             await Eventually.HoldsAsync(async () => !await IsNeededAsync());
 
-            await _table.CallRollAsync(CancellationToken.None);
+            await _table.RequestHeartbeatsAsync(CancellationToken.None);
 
             Assert.True(await IsNeededAsync());
         }
@@ -51,7 +51,7 @@ public sealed class HeartbeatDemandTests
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task A_running_silo_falls_quiet_and_then_answers_the_roll_call()
+    public async Task A_running_silo_falls_quiet_and_then_answers_the_heartbeat_request()
     {
         await using var cluster = new InProcessCluster(nodes: 1);
         await cluster.StartAsync(0);
@@ -61,7 +61,7 @@ public sealed class HeartbeatDemandTests
         // Orleans' own heartbeat, every 30 s, cannot explain two in a row.
         await Eventually.HoldsAsync(async () => await AnswersAsync() && await AnswersAsync());
 
-        async Task<bool> AnswersAsync() => await BeatsAsync(() => table.CallRollAsync(CancellationToken.None));
+        async Task<bool> AnswersAsync() => await BeatsAsync(() => table.RequestHeartbeatsAsync(CancellationToken.None));
 
         async Task<bool> BeatsAsync(Func<Task>? first = null)
         {

@@ -3,14 +3,16 @@ namespace CasPaxos.Orleans.Failover;
 /// <summary>The limits of <see cref="Reachability{TSilo}"/>.</summary>
 internal static class ReachRules
 {
-    /// <summary>To how many peers a silo keeps a lifeline.</summary>
-    public const int LifelinesMax = 10;
+    /// <summary>To how many peers a silo keeps a heartbeat connection.</summary>
+    public const int ObserversMax = 10;
 
-    /// <summary>With the time to notice a cut, and with <see cref="Deference"/>, this stays within a minute.</summary>
+    /// <summary>
+    /// With the time to notice a cut, and with <see cref="ExtraGracePeriod"/>, this stays within a minute.
+    /// </summary>
     public static readonly TimeSpan LimitMin = TimeSpan.FromSeconds(45);
 
     /// <summary>Longer than one side of a cut may notice it before the other.</summary>
-    public static readonly TimeSpan Deference = TimeSpan.FromSeconds(7);
+    public static readonly TimeSpan ExtraGracePeriod = TimeSpan.FromSeconds(7);
 
     /// <summary>So long before the limit, a silo is told that it is missed.</summary>
     public static readonly TimeSpan Notice = TimeSpan.FromSeconds(5);

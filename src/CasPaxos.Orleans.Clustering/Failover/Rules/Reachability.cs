@@ -13,22 +13,24 @@ internal sealed class Reachability<TSilo>(TimeSpan limit)
     private int _troubled;
     private int _turn;
     private TimeSpan _countsFrom;
-    private TimeSpan? _lookedAt;
+    private TimeSpan? _checkedAt;
     private TimeSpan? _askedAllAt;
     private TimeSpan? _missedAt;
 
     /// <summary>True if a call of an earlier round has no answer yet.</summary>
-    public bool NeedsLook { get; private set; }
+    public bool NeedsCheck { get; private set; }
 
     /// <summary>Returns the peers that must be called now. A healthy cluster of up to eleven needs no call.</summary>
     /// <param name="now">The time.</param>
     /// <param name="peers">The other active silos.</param>
-    /// <param name="isTroubled">True if a lifeline to or from a peer is broken, or if Orleans votes against it.</param>
+    /// <param name="isTroubled">
+    /// True if a heartbeat connection to or from a peer is broken, or if Orleans votes against it.
+    /// </param>
     public List<TSilo> BeginRound(TimeSpan now, IReadOnlyList<TSilo> peers, Func<TSilo, bool> isTroubled)
     {
         _doubts.Keys.Except(peers).ToList().ForEach(gone => _doubts.Remove(gone));
         var called = peers.Where(peer => _doubts.ContainsKey(peer) || isTroubled(peer)).ToList();
-        (_peers, _troubled, NeedsLook) = (peers.Count, called.Count, _doubts.Count > 0);
+        (_peers, _troubled, NeedsCheck) = (peers.Count, called.Count, _doubts.Count > 0);
         foreach (var doubt in _doubts.Values)
         {
             doubt.WasCut |= now - doubt.ConnectedAt > ReachRules.CutMin;
@@ -39,9 +41,9 @@ internal sealed class Reachability<TSilo>(TimeSpan limit)
         {
             (called, _askedAllAt) = ([.. peers], now);
         }
-        else if (peers.Count > ReachRules.LifelinesMax)
+        else if (peers.Count > ReachRules.ObserversMax)
         {
-            // No lifeline would show a cut between two silos that are far apart on the ring.
+            // No heartbeat connection would show a cut between two silos that are far apart on the ring.
             _turn = (_turn + 1) % peers.Count;
             called = [.. called.Union([peers[_turn]])];
         }
@@ -65,10 +67,12 @@ internal sealed class Reachability<TSilo>(TimeSpan limit)
         }
     }
 
-    /// <summary>A new connection to a peer works, and no lifeline from it is broken.</summary>
+    /// <summary>A new connection to a peer works, and no heartbeat connection from it is broken.</summary>
     /// <param name="now">The time.</param>
     /// <param name="peer">The peer.</param>
-    /// <param name="isHeard">False without a lifeline from it. A cut of that direction would then go unseen.</param>
+    /// <param name="isHeard">
+    /// False without a heartbeat connection from it. A cut of that direction would then go unseen.
+    /// </param>
     public void OnConnected(TimeSpan now, TSilo peer, bool isHeard)
     {
         if (_doubts.TryGetValue(peer, out var doubt))
@@ -79,15 +83,15 @@ internal sealed class Reachability<TSilo>(TimeSpan limit)
     }
 
     /// <summary>This silo has had a quorum.</summary>
-    public void OnLook(TimeSpan now)
+    public void OnCheck(TimeSpan now)
     {
         // After an outage, the peers that are back last must not seem to have been away alone.
-        if (!(now - _lookedAt <= WatchTime.GapMax) || ReachRules.AreMost(CountUnreachable(now), _peers + 1))
+        if (!(now - _checkedAt <= WatchTime.GapMax) || ReachRules.AreMost(CountUnreachable(now), _peers + 1))
         {
             _countsFrom = now;
         }
 
-        _lookedAt = now;
+        _checkedAt = now;
     }
 
     /// <summary>Silos that reach each other have reported that they do not reach this one.</summary>
@@ -100,13 +104,14 @@ internal sealed class Reachability<TSilo>(TimeSpan limit)
     /// Returns the peers that must go. A silo that has trouble with several waits longer, because it may be the cause,
     /// and one eviction then suffices.
     /// </summary>
-    public List<TSilo> FindUseless(TimeSpan now) => FindAway(now, _troubled > 1 ? limit + ReachRules.Deference : limit);
+    public List<TSilo> FindUseless(TimeSpan now) =>
+        FindAway(now, _troubled > 1 ? limit + ReachRules.ExtraGracePeriod : limit);
 
     /// <summary>
     /// True if another silo must confirm that a peer is unreachable. Otherwise a faulty silo that cannot be evicted
     /// would evict all healthy ones that it does not reach.
     /// </summary>
-    public bool NeedsWitness(TimeSpan now) => CountUnreachable(now) > 1;
+    public bool NeedsConfirmation(TimeSpan now) => CountUnreachable(now) > 1;
 
     /// <summary>
     /// Returns the peer to tell that it is missed, if this silo reaches others, and all of them. So a supervisor never
@@ -122,7 +127,7 @@ internal sealed class Reachability<TSilo>(TimeSpan limit)
 
     private int CountUnreachable(TimeSpan now) => _doubts.Count == 0 ? 0 : FindUnreachable(now).Count;
 
-    private List<TSilo> FindAway(TimeSpan now, TimeSpan time) => now - _lookedAt <= WatchTime.GapMax
+    private List<TSilo> FindAway(TimeSpan now, TimeSpan time) => now - _checkedAt <= WatchTime.GapMax
         ? [.. _doubts.Where(one => IsAway(one.Value, now, time)).Select(static one => one.Key)]
         : [];
 

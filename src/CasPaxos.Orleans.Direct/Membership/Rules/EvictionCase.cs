@@ -9,11 +9,11 @@ internal enum EvictionCause
     /// <summary>The application or its hosting has called <c>TryKill</c>.</summary>
     Request,
 
-    /// <summary>Enough witnesses have seen its ports refuse connections.</summary>
-    Witnesses,
+    /// <summary>Enough observers have seen its ports refuse connections.</summary>
+    Crash,
 
     /// <summary>Its ports refuse connections, and too few silos are left to confirm this.</summary>
-    RollCall,
+    UnconfirmedCrash,
 
     /// <summary>Another process has its address or its store.</summary>
     Successor,
@@ -35,7 +35,7 @@ internal enum EvictionObstacle
     Quorum,
     MassEviction,
     OlderSilos,
-    RollCall,
+    Unconfirmed,
     PauseLimit,
 }
 
@@ -79,7 +79,9 @@ internal sealed record EvictionCase(
     /// <summary>True if no connection to it is open, and its port refuses new ones. A firewall can do this.</summary>
     public bool PortRefuses { get; init; }
 
-    /// <summary>True if its lifeline has ended as it does with a process, and the settings trust this.</summary>
+    /// <summary>
+    /// True if its heartbeat connection has ended as it does with a process, and the settings trust this.
+    /// </summary>
     public bool HasClosed { get; init; }
 
     /// <summary>Null if the application has set Orleans' probes, so that their votes say when it is time.</summary>
@@ -88,11 +90,13 @@ internal sealed record EvictionCase(
     /// <summary>True if a silo has no guard, and this one probes faster than that one's defaults.</summary>
     public bool HasOlderSilos { get; init; }
 
-    /// <summary>True if it keeps the deciding silo from joining, and has missed several of its heartbeats.</summary>
+    /// <summary>
+    /// True if it keeps the deciding silo from joining, and has missed several of its stored heartbeats.
+    /// </summary>
     public bool IsLeftOver { get; init; }
 
-    /// <summary>How often a living silo writes a heartbeat while the roll is called.</summary>
-    public TimeSpan HeartbeatPeriod { get; init; }
+    /// <summary>How often a living silo writes a stored heartbeat while heartbeats are requested.</summary>
+    public TimeSpan StoredHeartbeatPeriod { get; init; }
 
     public WatchTime Observed { get; init; }
 
@@ -104,15 +108,15 @@ internal sealed record EvictionCase(
 }
 
 /// <summary>For how long a suspect has shown no life to an observer that could have seen it (rule F7).</summary>
-internal readonly record struct WatchTime(TimeSpan Silence, TimeSpan? LookedAt)
+internal readonly record struct WatchTime(TimeSpan Silence, TimeSpan? CheckedAt)
 {
     /// <summary>A longer gap means that the observer has stalled, or has waited for a quorum.</summary>
     public static readonly TimeSpan GapMax = TimeSpan.FromSeconds(5);
 
-    /// <summary>Adds a look that has had a quorum.</summary>
+    /// <summary>Adds a check that has had a quorum.</summary>
     public WatchTime After(TimeSpan now, bool showsLife) =>
-        new(showsLife || !IsCurrent(now) ? TimeSpan.Zero : Silence + (now - LookedAt!.Value), now);
+        new(showsLife || !IsCurrent(now) ? TimeSpan.Zero : Silence + (now - CheckedAt!.Value), now);
 
     /// <summary>After a gap, the suspect may have shared the outage, and needs as long to recover.</summary>
-    public bool IsCurrent(TimeSpan now) => now - LookedAt <= GapMax;
+    public bool IsCurrent(TimeSpan now) => now - CheckedAt <= GapMax;
 }

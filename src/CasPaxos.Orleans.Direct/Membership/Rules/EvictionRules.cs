@@ -10,14 +10,14 @@ internal static class EvictionRules
 
     public static readonly TimeSpan PatienceDefault = TimeSpan.FromSeconds(60);
 
-    /// <summary>A silo answers a roll call within this time.</summary>
-    public static readonly TimeSpan HeartbeatPeriod = TimeSpan.FromSeconds(3);
+    /// <summary>A silo answers a heartbeat request within this time.</summary>
+    public static readonly TimeSpan StoredHeartbeatPeriod = TimeSpan.FromSeconds(3);
 
     /// <summary>For how long a crashed silo must be silent if a quorum needs it.</summary>
-    public static readonly TimeSpan RollCallTime = 3 * HeartbeatPeriod;
+    public static readonly TimeSpan CrashGracePeriod = 3 * StoredHeartbeatPeriod;
 
     /// <summary>A silo that is back just within the pause limit needs this time to be asked, and to answer.</summary>
-    public static readonly TimeSpan Grace = TimeSpan.FromSeconds(1.5);
+    public static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(1.5);
 
     public static readonly TimeSpan MassWindow = TimeSpan.FromMinutes(5);
 
@@ -43,7 +43,7 @@ internal static class EvictionRules
         var answers = facts.Answers || facts.Survey.HasAnswerOf(facts.Suspect);
         var silence = answers ? TimeSpan.Zero : facts.Observed.Silence;
         var hasCrashed = facts.PortRefuses && facts.HasClosed;
-        var mayBeat = silence < 1.25 * facts.HeartbeatPeriod;
+        var mayBeat = silence < 1.25 * facts.StoredHeartbeatPeriod;
         if (facts.Cause != EvictionCause.Request)
         {
             if (answers)
@@ -52,20 +52,20 @@ internal static class EvictionRules
             }
 
             if (facts.PauseLimit is { } limit && !hasCrashed
-                && (silence < limit + Grace || (mayBeat && !facts.PortRefuses && !facts.IsLeftOver)))
+                && (silence < limit + GracePeriod || (mayBeat && !facts.PortRefuses && !facts.IsLeftOver)))
             {
                 return EvictionObstacle.PauseLimit;
             }
         }
 
-        if ((mayBeat || silence < (hasCrashed ? RollCallTime : facts.Patience)) && IsNeededForQuorum(facts))
+        if ((mayBeat || silence < (hasCrashed ? CrashGracePeriod : facts.Patience)) && IsNeededForQuorum(facts))
         {
             return EvictionObstacle.Quorum;
         }
 
-        if (mayBeat && facts.Cause == EvictionCause.RollCall)
+        if (mayBeat && facts.Cause == EvictionCause.UnconfirmedCrash)
         {
-            return EvictionObstacle.RollCall;
+            return EvictionObstacle.Unconfirmed;
         }
 
         var mayReturn = !hasCrashed && silence < facts.Patience

@@ -32,7 +32,7 @@ public sealed class EvictionRulesTests
         var facts = Case(living: 2, evicted: 1) with
         {
             PortRefuses = true,
-            HeartbeatPeriod = TimeSpan.FromSeconds(30),
+            StoredHeartbeatPeriod = TimeSpan.FromSeconds(30),
             Observed = new() { Silence = TimeSpan.FromSeconds(silence) },
         };
 
@@ -64,7 +64,7 @@ public sealed class EvictionRulesTests
     [InlineData(15, 17, false)]
     [InlineData(60, 61, true)]
     [InlineData(60, 62, false)]
-    public void Refusals_without_a_closed_lifeline_wait_for_the_pause_limit(int limit, int silence, bool stays)
+    public void Refusals_without_a_closed_connection_wait_for_the_pause_limit(int limit, int silence, bool stays)
     {
         var facts = Case(living: 3, evicted: 0) with
         {
@@ -87,7 +87,7 @@ public sealed class EvictionRulesTests
         {
             Cause = EvictionCause.Votes,
             IsLeftOver = true,
-            HeartbeatPeriod = TimeSpan.FromSeconds(30),
+            StoredHeartbeatPeriod = TimeSpan.FromSeconds(30),
             Observed = new() { Silence = TimeSpan.FromSeconds(silence) },
         };
 

@@ -47,7 +47,7 @@ public sealed class EvictionTests(ITestOutputHelper output) : IAsyncLifetime
             [$"--syn {Reset}"], // Only new connections.
             [$"-m multiport --ports {NodeCluster.SiloPort} {Reset}"],
             [$"--dport {_cluster.Nodes[2].Port} {Reset}"],
-            [$"-s {_network!.AddressOf(0)} {Reset}"], // Only one witness.
+            [$"-s {_network!.AddressOf(0)} {Reset}"], // Only one observer.
             ["--syn -j DROP", Reset], // Connections break, and new ones meet silence, as with a full backlog.
             ["-j DROP"], // One way.
             [Reset],
@@ -98,7 +98,7 @@ public sealed class EvictionTests(ITestOutputHelper output) : IAsyncLifetime
     public async Task A_silo_whose_port_stays_cut_goes_although_its_node_answers()
     {
         await StartInNetworkAsync();
-        await Task.Delay(TimeSpan.FromSeconds(5)); // The lifelines open.
+        await Task.Delay(TimeSpan.FromSeconds(5)); // The heartbeat connections open.
 
         await FilterAsync(2, [$"-m multiport --ports {NodeCluster.SiloPort} -j DROP"]);
 

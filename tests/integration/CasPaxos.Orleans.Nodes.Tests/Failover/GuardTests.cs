@@ -20,7 +20,7 @@ public sealed class GuardTests : IDisposable
         await using var cluster = await StartAsync(static silo => silo.UseTransactions(), 0, 1);
         using var metrics = HostMetrics.Of(cluster[1]);
         var node = cluster[0].GetRequiredService<ILocalSiloDetails>();
-        var witnesses = cluster[1].GetRequiredService<Witnesses>();
+        var prober = cluster[1].GetRequiredService<Prober>();
 
         await cluster[1].GetRequiredService<IClusterMembershipService>().TryKill(node.SiloAddress);
 
@@ -34,7 +34,7 @@ public sealed class GuardTests : IDisposable
         Assert.Equal([3031], _log.Ids.Where(static id => id is >= 3030 and <= 3034).Distinct().Order());
         Assert.Empty(ReportedWarnings(cluster[0]));
         await Eventually.HoldsAsync(async () =>
-            await witnesses.PingAsync(node.SiloAddress, default) == Finding.Answers && witnesses.AreAllGuarded);
+            await prober.PingAsync(node.SiloAddress, default) == Finding.Answers && prober.AreAllGuarded);
     }
 
     [Fact]

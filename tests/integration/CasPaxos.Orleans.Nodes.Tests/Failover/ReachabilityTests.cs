@@ -10,11 +10,11 @@ public sealed class ReachabilityTests
     private int _calls;
 
     [Fact]
-    public void A_healthy_cluster_needs_no_call_and_no_look()
+    public void A_healthy_cluster_needs_no_call_and_no_check()
     {
         Pass(100, silent: "");
 
-        Assert.Equal((0, false), (_calls, _view.NeedsLook));
+        Assert.Equal((0, false), (_calls, _view.NeedsCheck));
     }
 
     [Theory]
@@ -29,7 +29,7 @@ public sealed class ReachabilityTests
         Assert.Equal(silent, string.Concat(_view.FindUseless(_now)));
 
         // Of several, none is told that it is missed, and none goes by the word of this silo alone.
-        Assert.Equal(silent.Length > 1, _view.NeedsWitness(_now));
+        Assert.Equal(silent.Length > 1, _view.NeedsConfirmation(_now));
         Assert.Equal(silent.Length > 1 ? "" : silent, string.Concat(_view.FindMissed(_now)));
     }
 
@@ -68,7 +68,7 @@ public sealed class ReachabilityTests
     }
 
     [Fact]
-    public void A_peer_that_only_accepts_connections_must_go_if_its_lifeline_rules_out_a_cut()
+    public void A_peer_that_only_accepts_connections_must_go_if_its_heartbeat_connection_rules_out_a_cut()
     {
         Pass(54, "ad", connects: true);
 
@@ -95,8 +95,8 @@ public sealed class ReachabilityTests
         var (view, peers) = (new Reachability<int>(ReachRules.LimitMin), Enumerable.Range(0, 300).ToList());
         for (; _now < TimeSpan.FromMinutes(1); _now += TimeSpan.FromSeconds(1))
         {
-            view.BeginRound(_now, peers, static peer => peer < ReachRules.LifelinesMax);
-            view.OnLook(_now);
+            view.BeginRound(_now, peers, static peer => peer < ReachRules.ObserversMax);
+            view.OnCheck(_now);
 
             Assert.Empty(view.FindUseless(_now));
         }
@@ -120,9 +120,9 @@ public sealed class ReachabilityTests
                 }
             }
 
-            if (_view.NeedsLook)
+            if (_view.NeedsCheck)
             {
-                _view.OnLook(_now);
+                _view.OnCheck(_now);
             }
         }
     }

@@ -46,8 +46,9 @@ public sealed class WatchTests
         await cluster.StartAsync(0, 1);
         var other = cluster[1].GetRequiredService<ILocalSiloDetails>().SiloAddress;
 
-        await Eventually.HoldsAsync(() => Task.FromResult(cluster[0].GetRequiredService<Lifelines>().Hears(other)));
-        await Eventually.HoldsAsync(async () => await Ports.KnockAsync(other) == Finding.Answers);
+        await Eventually.HoldsAsync(
+            () => Task.FromResult(cluster[0].GetRequiredService<HeartbeatReceiver>().Hears(other)));
+        await Eventually.HoldsAsync(async () => await Ports.ProbeAsync(other) == Finding.Answers);
         await cluster[0].GetRequiredService<Departure>().ReleaseAsync(other);
         await cluster.StopAsync(1);
 

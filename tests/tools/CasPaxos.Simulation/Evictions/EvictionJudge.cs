@@ -22,10 +22,13 @@ internal sealed class EvictionJudge(IReadOnlyList<Configuration> teams, List<Mod
 
     public void OnEvicted(ModelSilo silo, EvictionCause cause, int now)
     {
-        var isEarly = cause is EvictionCause.Witnesses or EvictionCause.RollCall;
+        var isEarly = cause is EvictionCause.Crash or EvictionCause.UnconfirmedCrash;
         Forbid(isEarly && !silo.Refuses, silo, "was evicted for a refusal, but accepts connections");
         Forbid(cause == EvictionCause.Votes && silo.AnswersCalls, silo, "was evicted by an outdated vote");
-        Forbid(cause == EvictionCause.RollCall && MayLive(4, 4), silo, "was evicted by one witness, with no roll call");
+        Forbid(
+            cause == EvictionCause.UnconfirmedCrash && MayLive(4, 4),
+            silo,
+            "was evicted by one observer, with no heartbeat request");
         Forbid(MayLive(9, 60) && IsNeeded(silo), silo, "was evicted although its team needs it");
         Forbid(MayLive(4, 20) && IsMass(now), silo, "was evicted after a third of the silos");
         Forbid(
@@ -35,12 +38,12 @@ internal sealed class EvictionJudge(IReadOnlyList<Configuration> teams, List<Mod
         _unreplaced.Add(now);
 
         bool MayLive(int ifRefusing, int ifSilent) =>
-            cause != EvictionCause.Successor && silo.SilentLooks < (silo.Refuses ? ifRefusing : ifSilent);
+            cause != EvictionCause.Successor && silo.SilentChecks < (silo.Refuses ? ifRefusing : ifSilent);
     }
 
     public void OnRefused(ModelSilo silo, EvictionCause cause, int now) => Forbid(
         cause == EvictionCause.Successor
-            || (silo is { Condition: Condition.Crashed, IsKnown: true } && cause != EvictionCause.RollCall
+            || (silo is { Condition: Condition.Crashed, IsKnown: true } && cause != EvictionCause.UnconfirmedCrash
                 && !IsNeeded(silo) && !IsMass(now)),
         silo,
         "was kept without a reason");

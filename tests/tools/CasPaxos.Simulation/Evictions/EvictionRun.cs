@@ -3,7 +3,7 @@ using CasPaxos.Orleans.Failover;
 namespace CasPaxos.Simulation.Evictions;
 
 /// <summary>
-/// Runs the guard and the witnesses' rule on silos that crash, pause, starve, leave and are cut off, in teams with
+/// Runs the guard and the observers' rule on silos that crash, pause, starve, leave and are cut off, in teams with
 /// weights and changes of their members. Each decision is atomic here, as the swap of the table makes it. The
 /// application has set Orleans' probes, so their votes say when it is time. <see cref="WeatherRun"/> has a pause limit.
 /// </summary>
@@ -91,7 +91,7 @@ internal sealed class EvictionRun
         var hasQuorum = HasQuorum;
         foreach (var silo in _silos.Where(silo => !silo.IsGone && _now >= _stalledUntil))
         {
-            Look(silo, hasQuorum);
+            Check(silo, hasQuorum);
             if (hasQuorum && _random.Chance(silo.Condition == Condition.Healthy ? 0.005 : 0.3)
                 && Accuse(silo) is { } cause)
             {
@@ -125,7 +125,7 @@ internal sealed class EvictionRun
         }
     }
 
-    private void Look(ModelSilo silo, bool hasQuorum)
+    private void Check(ModelSilo silo, bool hasQuorum)
     {
         if (silo.Observed is not { } observed || !hasQuorum)
         {
@@ -136,7 +136,7 @@ internal sealed class EvictionRun
         var beats = _now % 3 == 0 && (silo.AnswersCalls || silo.Condition == Condition.Firewalled);
         var lives = beats || (silo.Serves && silo.Machine < _slots);
         silo.Observed = observed.After(Clock, lives);
-        silo.SilentLooks = lives ? 0 : silo.SilentLooks + 1;
+        silo.SilentChecks = lives ? 0 : silo.SilentChecks + 1;
     }
 
     private EvictionCause? Accuse(ModelSilo silo)
@@ -151,13 +151,13 @@ internal sealed class EvictionRun
             return _random.Chance(0.1) ? EvictionCause.Request : EvictionCause.Votes;
         }
 
-        // Late testimonies are from a time when a firewall has refused everything.
+        // Late probe results are from a time when a firewall has refused everything.
         var isLate = _random.Chance(0.1);
-        var witnesses = _random.Between(1, 4);
-        var refusing = isLate || silo.Refuses ? witnesses : silo.Condition == Condition.HalfCut ? 1 : 0;
-        List<Testimony> heard =
+        var observers = _random.Between(1, 4);
+        var refusing = isLate || silo.Refuses ? observers : silo.Condition == Condition.HalfCut ? 1 : 0;
+        List<ProbeResult> heard =
         [
-            .. Enumerable.Range(0, witnesses).Select(number => new Testimony(
+            .. Enumerable.Range(0, observers).Select(number => new ProbeResult(
                 $"{number}",
                 number < refusing ? Finding.Refuses : Finding.Unsure,
                 Clock - TimeSpan.FromSeconds(isLate ? 2 : 0))),
@@ -167,8 +167,8 @@ internal sealed class EvictionRun
             heard.AddRange([new("also cut off", Finding.Refuses, Clock), new("connected", Finding.Answers, Clock)]);
         }
 
-        return WitnessRules.Judge(heard, votes: _random.Between(1, 3), Clock) is { } cause
-            && (cause == EvictionCause.Witnesses || silo.Refuses) ? cause : null;
+        return CrashRules.Judge(heard, votes: _random.Between(1, 3), Clock) is { } cause
+            && (cause == EvictionCause.Crash || silo.Refuses) ? cause : null;
     }
 
     private void Decide(ModelSilo silo, EvictionCause cause)
@@ -181,7 +181,7 @@ internal sealed class EvictionRun
             Answers = cause == EvictionCause.Votes && silo.AnswersCalls,
             HasClosed = true,
             PauseLimit = null,
-            HeartbeatPeriod = EvictionRules.HeartbeatPeriod,
+            StoredHeartbeatPeriod = EvictionRules.StoredHeartbeatPeriod,
             PortRefuses = silo.Refuses,
             HasOlderSilos = _hasOlderSilos,
             Observed = silo.Observed ?? default,

@@ -122,8 +122,8 @@ internal sealed class LastingRun
     }
 
     /// <summary>
-    /// Rule F12 spares most of the silos, so only the end of the spare pulses evicts them. In a large cluster, some
-    /// send their pulses only to blocked silos, and go earlier.
+    /// Rule F12 spares most of the silos, so only the end of the spare heartbeats evicts them. In a large cluster, some
+    /// send their heartbeats only to blocked silos, and go earlier.
     /// </summary>
     private void BlockMost()
     {

@@ -10,7 +10,7 @@ internal enum Condition
     /// <summary>Only its node answers.</summary>
     Starved,
 
-    /// <summary>It refuses the connections of one witness.</summary>
+    /// <summary>It refuses the connections of one observer.</summary>
     HalfCut,
 
     /// <summary>It refuses all connections, but writes heartbeats.</summary>
@@ -40,8 +40,8 @@ internal sealed class ModelSilo(string name, int machine, int joinedAt)
     /// <summary>Null until the guard has refused its eviction.</summary>
     public WatchTime? Observed { get; set; }
 
-    /// <summary>For the judge: the looks with a quorum since its last sign of life.</summary>
-    public int SilentLooks { get; set; }
+    /// <summary>For the judge: the checks with a quorum since its last sign of life.</summary>
+    public int SilentChecks { get; set; }
 
     public bool IsGone => IsLeaving || EvictedAt is not null;
 

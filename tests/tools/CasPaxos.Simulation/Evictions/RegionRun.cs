@@ -1,6 +1,8 @@
 namespace CasPaxos.Simulation.Evictions;
 
-/// <summary>Two cases of slow roll calls between regions, which <see cref="WeatherRun"/> draws too seldom.</summary>
+/// <summary>
+/// Two cases of slow heartbeat requests between regions, which <see cref="WeatherRun"/> draws too seldom.
+/// </summary>
 internal sealed class RegionRun
 {
     private const int Second = WeatherSilo.TicksPerSecond;
@@ -49,12 +51,12 @@ internal sealed class RegionRun
     }
 
     /// <summary>
-    /// A silo is back just within the limit, while its observers may be waiting for a roll call. At first, it only
-    /// answers their questions.
+    /// A silo is back just within the limit, while its observers may be waiting for a heartbeat request. At first, it
+    /// only answers their questions.
     /// </summary>
     private string? ReturnInTime(int seconds)
     {
-        _cluster.RollRegister.DelayMax = TimeSpan.FromSeconds(3.5);
+        _cluster.RequestRegister.DelayMax = TimeSpan.FromSeconds(3.5);
         Pass(new(Trouble.Blackout, Victim: 3), (seconds * Second) - 1);
         Pass(new(Trouble.Outbound, Victim: 3), 7 * Second);
         return _evicted is [var silo, ..] ? $"{silo.Name} was back within {seconds} s, but was evicted" : null;

@@ -51,7 +51,7 @@ internal readonly record struct Weather(Trouble Trouble, int Victim)
 {
     public bool LeavesOnlyHeartbeats => Trouble is Trouble.Inbound or Trouble.SiloPorts;
 
-    /// <summary>Shorter spells of these kinds may pass between two looks or two heartbeats.</summary>
+    /// <summary>Shorter spells of these kinds may pass between two checks or two heartbeats.</summary>
     public int SecondsMin => LeavesOnlyHeartbeats || Trouble == Trouble.PauseOfAll ? 8 : 2;
 
     /// <summary>True if the victim cannot show its life, although the others could see it.</summary>

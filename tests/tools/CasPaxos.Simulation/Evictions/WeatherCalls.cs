@@ -61,20 +61,20 @@ internal sealed class WeatherCalls(WeatherCluster cluster, SimulationRandom rand
             }
         }
 
-        if (view.NeedsLook && cluster.HasQuorum(observer))
+        if (view.NeedsCheck && cluster.HasQuorum(observer))
         {
-            Look(observer, view, now);
+            Check(observer, view, now);
         }
 
-        // Orleans votes against a silo that is stuck, and the sender of a lifeline notices its end late.
+        // Orleans votes against a silo that is stuck, and the sender of a heartbeat connection notices its end late.
         bool IsTroubled(WeatherSilo peer) => Misses(peer, observer, 1.5) || Misses(observer, peer, 6)
             || (IsStuck(observer, peer) && cluster.Now - cluster.WeatherSince > 15 * Second)
             || (peer.IsBlocked && observer.Suspects.ContainsKey(peer));
     }
 
-    private void Look(WeatherSilo observer, Reachability<WeatherSilo> view, TimeSpan now)
+    private void Check(WeatherSilo observer, Reachability<WeatherSilo> view, TimeSpan now)
     {
-        view.OnLook(now);
+        view.OnCheck(now);
         view.FindMissed(now).ForEach(silo => _missedAt[silo.Place] = cluster.Now);
         if (cluster.Now - _missedAt[observer.Place] <= Second)
         {
@@ -82,12 +82,13 @@ internal sealed class WeatherCalls(WeatherCluster cluster, SimulationRandom rand
         }
 
         var confirmed =
-            from witness in Active
-            where witness != observer && Answers(observer, witness)
-            from silo in _views[witness.Place].FindUnreachable(now)
+            from peer in Active
+            where peer != observer && Answers(observer, peer)
+            from silo in _views[peer.Place].FindUnreachable(now)
             select silo;
         var useless = view.FindUseless(now);
-        foreach (var silo in useless is not [] && view.NeedsWitness(now) ? [.. useless.Intersect(confirmed)] : useless)
+        var needsConfirmation = useless is not [] && view.NeedsConfirmation(now);
+        foreach (var silo in needsConfirmation ? [.. useless.Intersect(confirmed)] : useless)
         {
             cluster.Accuse(observer, silo, EvictionCause.Unreachable, view.FindUnreachable(now));
         }
@@ -117,7 +118,7 @@ internal sealed class WeatherCalls(WeatherCluster cluster, SimulationRandom rand
         /// <summary>Since when Orleans' connection is silent. It sends again at intervals that double.</summary>
         public int? LostAt { get; private set; }
 
-        /// <summary>A lifeline is opened again within three seconds.</summary>
+        /// <summary>A heartbeat connection is opened again within three seconds.</summary>
         public bool IsBroken(int now, double noticeSeconds) =>
             now - _cutUntil <= 3 * Second && _cutUntil - _cutFrom > noticeSeconds * Second;
 

@@ -2,7 +2,9 @@ using CasPaxos.Orleans.Failover;
 
 namespace CasPaxos.Simulation.Evictions;
 
-/// <summary>Silos that send pulses, watch each other with a real <see cref="Suspicion"/>, and ask the guard.</summary>
+/// <summary>
+/// Silos that send heartbeats, watch each other with a real <see cref="Suspicion"/>, and ask the guard.
+/// </summary>
 internal sealed class WeatherCluster
 {
     private const int Second = WeatherSilo.TicksPerSecond;
@@ -20,7 +22,7 @@ internal sealed class WeatherCluster
     /// <param name="trips">The round trip from each region to a quorum in milliseconds; null for one region.</param>
     public WeatherCluster(SimulationRandom random, int silos, int limit, int[]? trips = null)
     {
-        (_trips, RollRegister) = (trips ?? [0], new RollRegister(random));
+        (_trips, RequestRegister) = (trips ?? [0], new RequestRegister(random));
         (_random, _limit, Silos) = (random, TimeSpan.FromSeconds(limit), new WeatherSilo[silos]);
         _team = Configuration.Majority(random.NextGuid(), 1, [random.NextGuid(), random.NextGuid(), random.NextGuid()]);
         Calls = new WeatherCalls(this, random, _limit);
@@ -31,7 +33,7 @@ internal sealed class WeatherCluster
 
     public WeatherCalls Calls { get; }
 
-    public RollRegister RollRegister { get; }
+    public RequestRegister RequestRegister { get; }
 
     public Weather Weather
     {
@@ -56,7 +58,7 @@ internal sealed class WeatherCluster
         foreach (var place in Enumerable.Range(0, Silos.Length).Where(place => Silos[place] is not { EvictedAt: null }))
         {
             var trip = TimeSpan.FromMilliseconds(_trips[place % _trips.Length]);
-            Silos[place]?.Look?.Fail();
+            Silos[place]?.Check?.Fail();
             _rows.Add(Silos[place] = new WeatherSilo(place, Now + 1, _random.Between(0, (3 * Second) - 1), trip));
             Calls.OnJoined(place);
         }
@@ -78,17 +80,17 @@ internal sealed class WeatherCluster
         {
             foreach (var (sender, connection) in silo.Watched)
             {
-                connection.Step(Now, Weather.Carries(sender, silo), HasPulse(sender));
+                connection.Step(Now, Weather.Carries(sender, silo), SendsHeartbeats(sender));
             }
 
-            AnswerRollCall(silo);
+            AnswerRequest(silo);
         }
 
         foreach (var silo in Silos)
         {
             if (IsDue(silo) && !silo.IsBlocked)
             {
-                silo.PulsedAt = Now;
+                silo.SentAt = Now;
             }
 
             if (silo.EvictedAt is null && Weather.Watches(silo))
@@ -97,8 +99,8 @@ internal sealed class WeatherCluster
             }
             else
             {
-                silo.Look?.Fail();
-                silo.Look = null;
+                silo.Check?.Fail();
+                silo.Check = null;
             }
         }
     }
@@ -124,7 +126,7 @@ internal sealed class WeatherCluster
             PortRefuses = suspicion.Refuses,
             HasClosed = HasClosed(observer, suspect),
             PauseLimit = _limit,
-            HeartbeatPeriod = EvictionRules.HeartbeatPeriod,
+            StoredHeartbeatPeriod = EvictionRules.StoredHeartbeatPeriod,
             Observed = suspicion.ObservedAt(Clock),
             Unreachable = unreachable?.ConvertAll(static one => one.Name) ?? [],
         };
@@ -149,32 +151,33 @@ internal sealed class WeatherCluster
     private bool IsDue(WeatherSilo silo) => (Now + silo.Phase) % Second == 0;
 
     /// <summary>The spare thread has a phase of its own.</summary>
-    private bool HasPulse(WeatherSilo sender) => !sender.IsBlocked
+    private bool SendsHeartbeats(WeatherSilo sender) => !sender.IsBlocked
         ? IsDue(sender)
         : (Now + sender.Place) % Second == 0
-            && PulseRules.NeedsSpare(TimeSpan.FromSeconds((double)(Now - sender.PulsedAt) / Second));
+            && HeartbeatRules.NeedsSpare(TimeSpan.FromSeconds((double)(Now - sender.SentAt) / Second));
 
     private bool Hears(WeatherSilo observer, WeatherSilo silo) =>
         observer.Watched.TryGetValue(silo, out var connection) && !silo.HasCrashed
-        && Now - connection.HeardAt <= Suspicion.PulseAgeMax.TotalSeconds * Second;
+        && Now - connection.HeardAt <= Suspicion.HeartbeatAgeMax.TotalSeconds * Second;
 
     private bool IsOverdue(WeatherSilo observer, WeatherSilo silo) =>
         observer.Watched.ContainsKey(silo) && !Hears(observer, silo);
 
     /// <summary>An answer takes a read and a write.</summary>
-    private void AnswerRollCall(WeatherSilo silo)
+    private void AnswerRequest(WeatherSilo silo)
     {
-        if ((Now + silo.Phase) % (3 * Second) == 0 && silo.AnsweredRollCalls != RollRegister.Version && HasQuorum(silo))
+        if ((Now + silo.Phase) % (3 * Second) == 0 && silo.AnsweredRequests != RequestRegister.Version
+            && HasQuorum(silo))
         {
-            silo.Beat = (RollRegister.Version, Clock + (3 * silo.Trip));
+            silo.Beat = (RequestRegister.Version, Clock + (3 * silo.Trip));
         }
 
-        if (silo.Beat is var (rollCalls, at) && at <= Clock)
+        if (silo.Beat is var (requests, at) && at <= Clock)
         {
             silo.Beat = null;
             if (HasQuorum(silo))
             {
-                (silo.Heartbeat, silo.AnsweredRollCalls) = (WeatherSilo.TimeOf(Now), rollCalls);
+                (silo.StoredHeartbeat, silo.AnsweredRequests) = (WeatherSilo.TimeOf(Now), requests);
             }
         }
     }
@@ -182,16 +185,16 @@ internal sealed class WeatherCluster
     private void Watch(WeatherSilo observer)
     {
         observer.IsRoundDue |= IsDue(observer);
-        var begins = observer is { IsRoundDue: true, Look: null };
+        var begins = observer is { IsRoundDue: true, Check: null };
         if (begins)
         {
             observer.IsRoundDue = false;
             BeginRound(observer);
         }
 
-        if (observer.Look?.Step() ?? begins)
+        if (observer.Check?.Step() ?? begins)
         {
-            observer.Look = null;
+            observer.Check = null;
             EndRound(observer);
         }
 
@@ -203,7 +206,7 @@ internal sealed class WeatherCluster
 
     private void BeginRound(WeatherSilo observer)
     {
-        observer.Rolls.BeginRound();
+        observer.Sharing.BeginRound();
         var overdue = Array.FindAll(Silos, silo => IsOverdue(observer, silo));
         Array.ForEach(overdue, silo => observer.Suspects.TryAdd(silo, Suspicion.New));
         foreach (var (suspect, suspicion) in observer.Suspects.ToList())
@@ -221,12 +224,12 @@ internal sealed class WeatherCluster
 
         if (observer.Suspects.Count == 0)
         {
-            observer.Rolls.OnCalm();
+            observer.Sharing.OnCalm();
             return;
         }
 
         WeatherSilo[] silent = [.. from one in observer.Suspects where !one.Value.Lives select one.Key];
-        observer.Look = silent is [] ? null : new WeatherLook(this, observer, silent);
+        observer.Check = silent is [] ? null : new WeatherCheck(this, observer, silent);
         if (Suspicion.NeedsSweep(silent.Length))
         {
             Silos.Where(silo => silo != observer && silo.EvictedAt is null).ToList()
@@ -241,7 +244,7 @@ internal sealed class WeatherCluster
             // Orleans knows only its old connection. With a refusal, it soon misses three probes.
             var votes = IsOverdue(observer, suspect) && _random.Chance(0.2)
                 && Now - observer.Watched[suspect].HeardAt > (suspicion.Refuses ? 5 : _limit.TotalSeconds) * Second;
-            var cause = HasClosed(observer, suspect) ? EvictionCause.Witnesses
+            var cause = HasClosed(observer, suspect) ? EvictionCause.Crash
                 : suspicion.FindCause(Clock, _limit) ?? (votes ? EvictionCause.Votes : null);
             if (cause is not null)
             {
@@ -249,7 +252,7 @@ internal sealed class WeatherCluster
             }
         }
 
-        // Orleans' probes get no answer from a blocked silo, whatever pulses it sends.
+        // Orleans' probes get no answer from a blocked silo, whatever heartbeats it sends.
         foreach (var silo in observer.Watched.Keys)
         {
             if (Now - silo.BlockedAt > _limit.TotalSeconds * Second && _random.Chance(0.2))
@@ -266,6 +269,6 @@ internal sealed class WeatherCluster
             || (suspect.Place < Nodes && Weather.Connects(observer, suspect, toNode: true))
             || Hears(observer, suspect)
             || (Weather.Connects(observer, Silos[0]) && Weather.Connects(Silos[0], suspect));
-        return (answers ? suspicion.AfterAnswer() : suspicion) with { Knock = finding, Call = finding };
+        return (answers ? suspicion.AfterAnswer() : suspicion) with { Probe = finding, Call = finding };
     }
 }

@@ -20,8 +20,8 @@ internal sealed class WeatherRun
     private readonly WeatherCluster _cluster;
     private readonly int _limit;
 
-    /// <summary>For how many seconds a slow look may keep an observer from its questions.</summary>
-    private readonly int _look;
+    /// <summary>For how many seconds a slow check may keep an observer from its questions.</summary>
+    private readonly int _check;
 
     private readonly HashSet<WeatherSilo> _mayGo = [];
 
@@ -37,7 +37,7 @@ internal sealed class WeatherRun
         _limit = _random.Pick<int>([9, 15, 15, 15, 35, 60]);
         var trips = _random.Chance(0.3) ? _random.Pick<int[]>(Regions) : null;
         var silos = _random.Chance(0.04) ? 33 : _random.Pick<int>([3, 4, 4, 6]);
-        _look = trips is null ? 0 : (int)WatchTime.GapMax.TotalSeconds;
+        _check = trips is null ? 0 : (int)WatchTime.GapMax.TotalSeconds;
         _cluster = new WeatherCluster(_random, silos, _limit, trips) { OnEvicted = Judge };
     }
 
@@ -62,12 +62,12 @@ internal sealed class WeatherRun
         {
             var trouble = _random.Chance(0.3) ? Trouble.Blackout : _random.Pick<Trouble>(Passing);
             var weather = new Weather(trouble, victim);
-            var least = (weather.SecondsMin + _look) * Second;
+            var least = (weather.SecondsMin + _check) * Second;
             var justInTime = Math.Max(least, (_limit * Second) - 1);
             Pass(weather, _random.Pick<int>([least, justInTime, _random.Between(least, 30 * Second)]));
         }
 
-        Pass(default, (2 + _look) * Second);
+        Pass(default, (2 + _check) * Second);
         _cluster.Replace();
         Pass(default, _random.Between(1, 10 * Second));
     }
@@ -115,7 +115,7 @@ internal sealed class WeatherRun
 
     private void Require(WeatherSilo[] evicted, int seconds)
     {
-        seconds += 2 * _look; // The first roll call and the last may be slow.
+        seconds += 2 * _check; // The first heartbeat request and the last may be slow.
         _mayGo.UnionWith(evicted);
         Pass(default, seconds * Second);
         if (Array.Find(evicted, static silo => silo.EvictedAt is null) is { } stays)

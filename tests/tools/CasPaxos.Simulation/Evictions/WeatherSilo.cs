@@ -18,32 +18,36 @@ internal sealed class WeatherSilo(int place, int joinedAt, int phase, TimeSpan t
     /// <summary>Its round trip to a quorum; zero within a region.</summary>
     public TimeSpan Trip => trip;
 
-    /// <summary>Since when its thread pool is blocked. It then does nothing but send spare pulses.</summary>
+    /// <summary>Since when its thread pool is blocked. It then does nothing but send spare heartbeats.</summary>
     public int? BlockedAt { get; set; }
 
     public bool IsBlocked => BlockedAt is not null;
 
-    /// <summary>When its thread pool has last sent pulses.</summary>
-    public int PulsedAt { get; set; }
+    /// <summary>When its thread pool has last sent heartbeats.</summary>
+    public int SentAt { get; set; }
 
     public bool IsDead { get; set; }
 
-    /// <summary>True if its machine has outlived it, has closed its lifelines, and refuses connections.</summary>
+    /// <summary>
+    /// True if its machine has outlived it, has closed its heartbeat connections, and refuses connections.
+    /// </summary>
     public bool HasCrashed { get; set; }
 
     public int? EvictedAt { get; set; }
 
-    public DateTime Heartbeat { get; set; }
+    public DateTime StoredHeartbeat { get; set; }
 
-    public int AnsweredRollCalls { get; set; }
+    public int AnsweredRequests { get; set; }
 
-    /// <summary>The heartbeat that it is writing: the roll call that it answers, and when a quorum has it.</summary>
-    public (int RollCalls, TimeSpan At)? Beat { get; set; }
+    /// <summary>
+    /// The heartbeat that it is writing: the heartbeat request that it answers, and when a quorum has it.
+    /// </summary>
+    public (int Requests, TimeSpan At)? Beat { get; set; }
 
-    public RollSharing<WeatherSilo, int> Rolls { get; } = new();
+    public RequestSharing<WeatherSilo, int> Sharing { get; } = new();
 
-    /// <summary>While a look lasts, the next round waits.</summary>
-    public WeatherLook? Look { get; set; }
+    /// <summary>While a check lasts, the next round waits.</summary>
+    public WeatherCheck? Check { get; set; }
 
     public bool IsRoundDue { get; set; }
 
@@ -64,13 +68,13 @@ internal sealed class OldConnection(int now)
 
     public int HeardAt { get; private set; } = now;
 
-    public void Step(int tick, bool isWayOpen, bool hasPulse)
+    public void Step(int tick, bool isWayOpen, bool isSending)
     {
         if (!isWayOpen)
         {
             _lostAt ??= tick;
         }
-        else if (_lostAt is { } since ? int.IsPow2(tick - since + 1) : hasPulse)
+        else if (_lostAt is { } since ? int.IsPow2(tick - since + 1) : isSending)
         {
             (_lostAt, HeardAt) = (null, tick);
         }

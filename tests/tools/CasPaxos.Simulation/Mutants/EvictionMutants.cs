@@ -6,30 +6,30 @@ internal static class EvictionMutants
     private const string Rules = "evictions/EvictionRules.cs";
     private const string Facts = "evictions/EvictionCase.cs";
     private const string Watch = "evictions/Suspicion.cs";
-    private const string Rolls = "evictions/RollSharing.cs";
-    private const string Pulses = "evictions/PulseRules.cs";
+    private const string Sharing = "evictions/RequestSharing.cs";
+    private const string Heartbeats = "evictions/HeartbeatRules.cs";
     private const string Reach = "evictions/Reachability.cs";
     private const string Limits = "evictions/ReachRules.cs";
-    private const string Witnesses = "evictions/WitnessRules.cs";
+    private const string Crashes = "evictions/CrashRules.cs";
 
     public static readonly Mutant[] All =
     [
         new(
             "eviction-by-one-witness",
-            "One witness suffices if Orleans needs only one vote.",
-            new Patch(Witnesses, "Math.Max(2, votes)", "votes")),
+            "One observer suffices if Orleans needs only one vote.",
+            new Patch(Crashes, "Math.Max(2, votes)", "votes")),
         new(
             "eviction-despite-an-answer",
-            "Two refusals count although a third witness gets an answer.",
-            new Patch(Witnesses, "one.Finding == Finding.Answers", "false")),
+            "Two refusals count although a third observer gets an answer.",
+            new Patch(Crashes, "one.Finding == Finding.Answers", "false")),
         new(
             "eviction-on-old-evidence",
-            "Testimonies never expire.",
-            new Patch(Witnesses, " && now - one.At <= AgeMax", "")),
+            "Probe results never expire.",
+            new Patch(Crashes, " && now - one.At <= AgeMax", "")),
         new(
             "eviction-without-roll-call",
-            "A lone witness evicts without waiting for a heartbeat.",
-            new Patch(Rules, "facts.Cause == EvictionCause.RollCall", "false")),
+            "A lone observer evicts without waiting for a heartbeat.",
+            new Patch(Rules, "facts.Cause == EvictionCause.UnconfirmedCrash", "false")),
         new(
             "eviction-by-outdated-vote",
             "A vote counts although the suspect answers again.",
@@ -69,7 +69,7 @@ internal static class EvictionMutants
         new(
             "eviction-counts-its-own-pause",
             "An observer that has stalled takes the suspect for silent all the time.",
-            new Patch(Facts, "now - LookedAt <= GapMax", "LookedAt is not null")),
+            new Patch(Facts, "now - CheckedAt <= GapMax", "CheckedAt is not null")),
         new(
             "eviction-counts-an-outage",
             "The time without a quorum counts as silence.",
@@ -77,7 +77,7 @@ internal static class EvictionMutants
         new(
             "eviction-never-of-the-protected",
             "A protected silo stays although it is dead.",
-            new Patch(Rules, "silence < 1.25 * facts.HeartbeatPeriod", "true")),
+            new Patch(Rules, "silence < 1.25 * facts.StoredHeartbeatPeriod", "true")),
         new(
             "eviction-hurries-older-silos",
             "A cluster with older silos evicts as early as any other.",
@@ -85,10 +85,10 @@ internal static class EvictionMutants
         new(
             "eviction-before-the-limit",
             "Orleans' votes suffice, although an old connection stays silent after an outage.",
-            new Patch(Rules, "silence < limit + Grace", "false")),
+            new Patch(Rules, "silence < limit + GracePeriod", "false")),
         new(
             "eviction-for-resets",
-            "Refused connections count as a crash, although the lifeline was not closed.",
+            "Refused connections count as a crash, although the heartbeat connection was not closed.",
             new Patch(Rules, "facts.PortRefuses && facts.HasClosed", "facts.PortRefuses")),
         new(
             "eviction-ignores-an-answer",
@@ -101,38 +101,38 @@ internal static class EvictionMutants
         new(
             "eviction-between-heartbeats",
             "Silence counts from the last heartbeat, although the silo may have lived until the next was due.",
-            new Patch(Watch, "now - beatAt <= EvictionRules.HeartbeatPeriod", "now == beatAt")),
+            new Patch(Watch, "now - beatAt <= EvictionRules.StoredHeartbeatPeriod", "now == beatAt")),
         new(
             "eviction-calls-no-roll",
             "A silent suspect is not asked for heartbeats.",
-            new Patch(Watch, "NeedsRollCall => ", "NeedsRollCall => false; private bool Unused => ")),
+            new Patch(Watch, "NeedsRequest => ", "NeedsRequest => false; private bool Unused => ")),
         new(
             "eviction-shares-an-old-call",
-            "After a slow roll call, an observer skips its own although nobody else has called.",
-            new Patch(Rolls, " || found.Equals(_earlier!.Call)", "")),
+            "After a slow heartbeat request, an observer skips its own although nobody else has made one.",
+            new Patch(Sharing, " || found.Equals(_earlier!.Version)", "")),
         new(
             "eviction-shares-no-call",
-            "All observers call the roll in each round, however long their conflicts take.",
-            new Patch(Rolls, "took > SlowAfter", "false"))
+            "All observers request heartbeats in each round, however long their conflicts take.",
+            new Patch(Sharing, "took > SlowAfter", "false"))
         {
             From = 90,
         },
         new(
             "eviction-after-a-slow-look",
-            "The time of a slow look counts, although the suspect was not asked meanwhile.",
+            "The time of a slow check counts, although the suspect was not asked meanwhile.",
             new Patch(Watch, "Observed.Silence - Unasked", "Observed.Silence")),
         new(
             "eviction-of-the-blocked",
-            "A silo whose thread pool is blocked sends no spare pulses.",
-            new Patch(Pulses, "age >= SpareAfter", "false")),
+            "A silo whose thread pool is blocked sends no spare heartbeats.",
+            new Patch(Heartbeats, "age >= SpareAfter", "false")),
         new(
             "eviction-misses-a-block",
-            "Spare pulses begin at once, so nobody calls the blocked silo.",
-            new Patch(Pulses, "age >= SpareAfter && ", "")),
+            "Spare heartbeats begin at once, so nobody calls the blocked silo.",
+            new Patch(Heartbeats, "age >= SpareAfter && ", "")),
         new(
             "eviction-never-of-the-blocked",
-            "Spare pulses never end.",
-            new Patch(Pulses, " && age <= SpareUntil", "")),
+            "Spare heartbeats never end.",
+            new Patch(Heartbeats, " && age <= SpareUntil", "")),
         new(
             "eviction-forgets-suspects",
             "A silent suspect is forgotten unless Orleans votes against it.",
@@ -172,15 +172,15 @@ internal static class EvictionMutants
         new(
             "eviction-counts-a-cut-without-quorum",
             "The time in which the observer had no quorum counts.",
-            new Patch(Reach, "!(now - _lookedAt <= WatchTime.GapMax) || ", "")),
+            new Patch(Reach, "!(now - _checkedAt <= WatchTime.GapMax) || ", "")),
         new(
             "eviction-by-the-cause",
             "A silo that is cut off from several others evicts as early as they do.",
             new Patch(Reach, "_troubled > 1", "false")),
         new(
             "eviction-misses-a-far-cut",
-            "A cut between two silos without a lifeline is never found.",
-            new Patch(Reach, "peers.Count > ReachRules.LifelinesMax", "false")),
+            "A cut between two silos without a heartbeat connection is never found.",
+            new Patch(Reach, "peers.Count > ReachRules.ObserversMax", "false")),
         new(
             "eviction-of-a-needed-unreachable",
             "An unreachable node goes although its team needs it.",

@@ -3,10 +3,11 @@ using CasPaxos.Orleans.Failover;
 namespace CasPaxos.Simulation.Evictions;
 
 /// <summary>
-/// One look of an observer at the heartbeats of its silent suspects, with a real
-/// <see cref="RollSharing{TSilo,TCall}"/>. It takes no time within a region, and may take several rounds between them.
+/// One check of an observer at the heartbeats of its silent suspects, with a real
+/// <see cref="RequestSharing{TSilo,TVersion}"/>. It takes no time within a region, and may take several rounds between
+/// them.
 /// </summary>
-internal sealed class WeatherLook
+internal sealed class WeatherCheck
 {
     private readonly WeatherCluster _cluster;
     private readonly WeatherSilo _observer;
@@ -17,14 +18,14 @@ internal sealed class WeatherLook
     /// <summary>When the present wait ends. A round trip is shorter than a tick.</summary>
     private TimeSpan _time;
 
-    public WeatherLook(WeatherCluster cluster, WeatherSilo observer, WeatherSilo[] silent)
+    public WeatherCheck(WeatherCluster cluster, WeatherSilo observer, WeatherSilo[] silent)
     {
         (_cluster, _observer, _silent) = (cluster, observer, silent);
         (_time, _deadline) = (cluster.Clock, cluster.Clock + WatchTime.GapMax);
         _waits = Run().GetEnumerator();
     }
 
-    /// <summary>Returns true if the look is over.</summary>
+    /// <summary>Returns true if the check is over.</summary>
     public bool Step()
     {
         if (_cluster.Clock > _deadline || !_cluster.HasQuorum(_observer))
@@ -49,29 +50,29 @@ internal sealed class WeatherLook
     public void Fail()
     {
         _waits.Dispose();
-        _observer.Rolls.OnFailure();
+        _observer.Sharing.OnFailure();
         Array.ForEach(_silent, silo => _observer.Suspects[silo] = _observer.Suspects[silo].AfterFailure());
     }
 
     private IEnumerable<TimeSpan> Run()
     {
-        var needsRollCall = Array.Exists(_silent, silo => _observer.Suspects[silo].NeedsRollCall);
-        foreach (var wait in needsRollCall ? CallRoll() : [])
+        var needsRequest = Array.Exists(_silent, silo => _observer.Suspects[silo].NeedsRequest);
+        foreach (var wait in needsRequest ? RequestHeartbeats() : [])
         {
             yield return wait;
         }
 
-        var heartbeats = Array.ConvertAll(_silent, static silo => silo.Heartbeat);
+        var heartbeats = Array.ConvertAll(_silent, static silo => silo.StoredHeartbeat);
         yield return _observer.Trip;
         foreach (var (silo, heartbeat) in _silent.Zip(heartbeats))
         {
-            _observer.Suspects[silo] = _observer.Suspects[silo].AfterLook(_cluster.Clock, heartbeat);
+            _observer.Suspects[silo] = _observer.Suspects[silo].AfterCheck(_cluster.Clock, heartbeat);
         }
     }
 
-    private IEnumerable<TimeSpan> CallRoll()
+    private IEnumerable<TimeSpan> RequestHeartbeats()
     {
-        var (rolls, register) = (_observer.Rolls, _cluster.RollRegister);
+        var (rolls, register) = (_observer.Sharing, _cluster.RequestRegister);
         if (rolls.MayShare(_silent))
         {
             yield return _observer.Trip;
@@ -91,7 +92,7 @@ internal sealed class WeatherLook
         }
         finally
         {
-            rolls.OnCalled(_time - began);
+            rolls.OnRequested(_time - began);
         }
 
         if (rolls.IsSlow)

@@ -2,10 +2,10 @@ using CasPaxos.Orleans.Failover;
 
 namespace CasPaxos.Orleans.Clustering.Tests;
 
-/// <summary>When an observer skips its own roll call (rule F7). Silos are letters.</summary>
-public sealed class RollSharingTests
+/// <summary>When an observer skips its own heartbeat request (rule F7). Silos are letters.</summary>
+public sealed class RequestSharingTests
 {
-    private readonly RollSharing<char, int> _rolls = new();
+    private readonly RequestSharing<char, int> _sharing = new();
     private int _register;
 
     [Theory]
@@ -29,7 +29,7 @@ public sealed class RollSharingTests
     }
 
     [Fact]
-    public void Each_call_of_another_observer_stands_in_for_one_look()
+    public void Each_call_of_another_observer_stands_in_for_one_check()
     {
         Calls("a", milliseconds: 400);
 
@@ -63,12 +63,12 @@ public sealed class RollSharingTests
     }
 
     [Fact]
-    public void Nothing_is_shared_after_a_round_without_a_roll_call()
+    public void Nothing_is_shared_after_a_round_without_a_heartbeat_request()
     {
         Calls("a", milliseconds: 400);
         _register++;
 
-        _rolls.BeginRound();
+        _sharing.BeginRound();
 
         Assert.True(Calls("a"));
     }
@@ -79,7 +79,7 @@ public sealed class RollSharingTests
         Calls("a", milliseconds: 400);
         _register++;
 
-        _rolls.OnFailure();
+        _sharing.OnFailure();
 
         Assert.True(Calls("a"));
     }
@@ -89,27 +89,27 @@ public sealed class RollSharingTests
     {
         Calls("a", milliseconds: 400);
         Calls("a", milliseconds: 1);
-        Assert.True(_rolls.IsSlow);
+        Assert.True(_sharing.IsSlow);
 
-        _rolls.OnCalm();
+        _sharing.OnCalm();
 
-        Assert.False(_rolls.IsSlow);
+        Assert.False(_sharing.IsSlow);
     }
 
     /// <summary>Runs a round, and returns true if the observer has called the roll itself.</summary>
     private bool Calls(string silent, int milliseconds = 1)
     {
-        _rolls.BeginRound();
-        if (_rolls.TryShare(_register, [.. silent]))
+        _sharing.BeginRound();
+        if (_sharing.TryShare(_register, [.. silent]))
         {
             return false;
         }
 
         _register++;
-        _rolls.OnCalled(TimeSpan.FromMilliseconds(milliseconds));
-        if (_rolls.IsSlow)
+        _sharing.OnRequested(TimeSpan.FromMilliseconds(milliseconds));
+        if (_sharing.IsSlow)
         {
-            _rolls.OnRead(_register, [.. silent]);
+            _sharing.OnRead(_register, [.. silent]);
         }
 
         return true;

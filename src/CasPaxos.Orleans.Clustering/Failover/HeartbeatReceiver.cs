@@ -5,54 +5,55 @@ using Microsoft.AspNetCore.Connections;
 namespace CasPaxos.Orleans.Failover;
 
 /// <summary>
-/// Receives the <see cref="Pulses"/> of other silos, and answers their knocks. Both come to the silo's port, so that no
-/// firewall needs to know of them. A lifeline needs a token, which a silo gets through Orleans' guarded connection.
+/// Receives the heartbeats of other silos, and answers their probes. Both come to the silo's port, so that no
+/// firewall needs to know of them. A heartbeat connection needs a token, which a silo gets through Orleans' guarded
+/// connection.
 /// </summary>
-internal sealed class Lifelines(ILocalSiloDetails self) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+internal sealed class HeartbeatReceiver(ILocalSiloDetails self) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     /// <summary>Every client of the port sends first. One that does not is left to the handshake and its log.</summary>
     private static readonly TimeSpan GreetingMax = TimeSpan.FromSeconds(2);
 
-    /// <summary>A silo may open its lifeline before this one has heard that it is joining.</summary>
+    /// <summary>A silo may open its heartbeat connection before this one has heard that it is joining.</summary>
     private static readonly TimeSpan UnknownMax = TimeSpan.FromMinutes(5);
 
     private readonly Lock _gate = new();
     private readonly Dictionary<SiloAddress, Line> _lines = [];
     private readonly CancellationTokenSource _end = new();
 
-    /// <summary>The lifeline of a silo has ended as it does with its process.</summary>
+    /// <summary>The connection of a silo has ended as it does with its process.</summary>
     public event Action<SiloAddress>? Closed;
 
     /// <summary>Cancelled after this silo has declared itself dead, and before Orleans closes its port.</summary>
     public CancellationToken Ended => _end.Token;
 
     public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
-        nameof(Lifelines),
+        nameof(HeartbeatReceiver),
         ServiceLifecycleStage.RuntimeInitialize,
         static _ => Task.CompletedTask,
         _ => _end.CancelAsync());
 
     public void Dispose() => _end.Cancel();
 
-    /// <summary>Returns the token for the lifeline of a silo.</summary>
+    /// <summary>Returns the token for the heartbeat connection of a silo.</summary>
     public Guid Expect(SiloAddress silo)
     {
         lock (_gate)
         {
-            _lines.TryAdd(silo, new Line(new Guid(RandomNumberGenerator.GetBytes(16)), Witnesses.Now));
+            _lines.TryAdd(silo, new Line(new Guid(RandomNumberGenerator.GetBytes(16)), Prober.Now));
             return _lines[silo].Token;
         }
     }
 
-    /// <summary>True if the pulses of a silo arrive.</summary>
+    /// <summary>True if the heartbeats of a silo arrive.</summary>
     public bool Hears(SiloAddress silo) => Check(silo, static line => line.IsHeard);
 
-    /// <summary>True if the pulses of a silo have arrived before, and have ceased.</summary>
+    /// <summary>True if the heartbeats of a silo have arrived before, and have ceased.</summary>
     public bool Misses(SiloAddress silo) => Check(silo, static line => line is { HeardAt: not null, IsHeard: false });
 
     public bool HasClosed(SiloAddress silo) => Check(silo, static line => line.HasClosed);
 
-    /// <summary>True if a silo has had a lifeline to this one, and has not closed it.</summary>
+    /// <summary>True if a silo has had a heartbeat connection to this one, and has not closed it.</summary>
     public bool DeniesCrash(SiloAddress silo) =>
         Check(silo, static line => line is { HeardAt: not null, HasClosed: false });
 
@@ -60,10 +61,10 @@ internal sealed class Lifelines(ILocalSiloDetails self) : ILifecycleParticipant<
     public bool ShowsCrash(SiloAddress silo, ProbeSettings settings) =>
         settings.EvictsOnRefusal && (HasClosed(silo) || (settings.IsDevelopment && !DeniesCrash(silo)));
 
-    /// <summary>The silo has answered since, so a proxy has closed its lifeline.</summary>
+    /// <summary>The silo has answered since, so a proxy has closed its heartbeat connection.</summary>
     public void ForgetClose(SiloAddress silo) => Change(silo, static line => line.HasClosed = false);
 
-    /// <summary>Returns the members whose pulses have ceased, and forgets the silos that are gone.</summary>
+    /// <summary>Returns the members whose heartbeats have ceased, and forgets the silos that are gone.</summary>
     public List<SiloAddress> FindOverdue(ClusterMembershipSnapshot members)
     {
         List<SiloAddress> overdue = [];
@@ -72,7 +73,7 @@ internal sealed class Lifelines(ILocalSiloDetails self) : ILifecycleParticipant<
             foreach (var (silo, line) in _lines)
             {
                 var status = members.GetSiloStatus(silo);
-                if (status == SiloStatus.Dead || (status == SiloStatus.None && Witnesses.Now - line.Since > UnknownMax))
+                if (status == SiloStatus.Dead || (status == SiloStatus.None && Prober.Now - line.Since > UnknownMax))
                 {
                     line.Input?.CancelPendingRead();
                     _lines.Remove(silo);
@@ -133,13 +134,13 @@ internal sealed class Lifelines(ILocalSiloDetails self) : ILifecycleParticipant<
         var read = await transport.Input.ReadAtLeastAsync(Greeting.Bytes, limit.Token);
         var greeting = Greeting.Read(read.Buffer);
         transport.Input.AdvanceTo(read.Buffer.End);
-        if (greeting == Greeting.KnockFor(self.SiloAddress))
+        if (greeting == Greeting.ProbeFor(self.SiloAddress))
         {
             // Orleans resets the connection, and Windows would then discard the answer. So the other side closes first.
             await transport.Output.WriteAsync(Greeting.Answer.ToArray(), limit.Token);
             await transport.Input.ReadAsync(limit.Token);
         }
-        else if (greeting is { Kind: not GreetingKind.Knock } known && Open(known.Token, transport.Input) is { } silo)
+        else if (greeting is { Kind: not GreetingKind.Probe } known && Open(known.Token, transport.Input) is { } silo)
         {
             var hasClosed = false;
             try
@@ -148,7 +149,7 @@ internal sealed class Lifelines(ILocalSiloDetails self) : ILifecycleParticipant<
             }
             catch (ConnectionResetException)
             {
-                hasClosed = known.Kind == GreetingKind.AbruptLifeline;
+                hasClosed = known.Kind == GreetingKind.AbruptHeartbeats;
             }
             finally
             {
@@ -169,7 +170,7 @@ internal sealed class Lifelines(ILocalSiloDetails self) : ILifecycleParticipant<
                 return !read.IsCanceled;
             }
 
-            Change(silo, static line => line.HeardAt = Witnesses.Now);
+            Change(silo, static line => line.HeardAt = Prober.Now);
         }
     }
 
@@ -181,7 +182,7 @@ internal sealed class Lifelines(ILocalSiloDetails self) : ILifecycleParticipant<
             if (line is not null)
             {
                 line.Input?.CancelPendingRead();
-                (line.Input, line.HeardAt, line.HasClosed) = (input, Witnesses.Now, false);
+                (line.Input, line.HeardAt, line.HasClosed) = (input, Prober.Now, false);
             }
 
             return silo;
@@ -192,7 +193,7 @@ internal sealed class Lifelines(ILocalSiloDetails self) : ILifecycleParticipant<
     {
         lock (_gate)
         {
-            // The end of a lifeline that has been replaced says nothing.
+            // The end of a connection that has been replaced says nothing.
             if (_lines.GetValueOrDefault(silo) is not { } line || line.Input != input)
             {
                 return;
@@ -235,6 +236,6 @@ internal sealed class Lifelines(ILocalSiloDetails self) : ILifecycleParticipant<
 
         public bool HasClosed { get; set; }
 
-        public bool IsHeard => Input is not null && Witnesses.Now - HeardAt <= Suspicion.PulseAgeMax;
+        public bool IsHeard => Input is not null && Prober.Now - HeardAt <= Suspicion.HeartbeatAgeMax;
     }
 }

@@ -8,64 +8,64 @@ using Microsoft.AspNetCore.Connections;
 namespace CasPaxos.Orleans.Nodes.Tests.Failover;
 
 /// <summary>What a silo makes of the connections to its port (rule F2).</summary>
-public sealed class LifelineTests : IDisposable
+public sealed class HeartbeatReceiverTests : IDisposable
 {
     private static readonly SiloAddress Self = SiloAddress.New(IPAddress.Loopback, 1, 7);
     private static readonly SiloAddress Sender = SiloAddress.New(IPAddress.Loopback, 2, 7);
 
-    private readonly Lifelines _lifelines = new(new Details());
+    private readonly HeartbeatReceiver _receiver = new(new Details());
 
-    public void Dispose() => _lifelines.Dispose();
+    public void Dispose() => _receiver.Dispose();
 
     [Theory]
     [InlineData(false, false, true)]
     [InlineData(false, true, false)]
     [InlineData(true, true, true)]
-    public async Task A_reset_ends_a_lifeline_like_a_crash_only_on_Windows(bool isWindows, bool isReset, bool isCrash)
+    public async Task A_reset_counts_as_a_crash_only_on_Windows(bool isWindows, bool isReset, bool isCrash)
     {
-        var kind = isWindows ? GreetingKind.AbruptLifeline : GreetingKind.Lifeline;
-        var (sender, _, served) = await ConnectAsync(new Greeting(kind, _lifelines.Expect(Sender)).Encode());
-        await Eventually.HoldsAsync(() => Task.FromResult(_lifelines.DeniesCrash(Sender)));
+        var kind = isWindows ? GreetingKind.AbruptHeartbeats : GreetingKind.Heartbeats;
+        var (sender, _, served) = await ConnectAsync(new Greeting(kind, _receiver.Expect(Sender)).Encode());
+        await Eventually.HoldsAsync(() => Task.FromResult(_receiver.DeniesCrash(Sender)));
 
         await sender.CompleteAsync(isReset ? new ConnectionResetException("A firewall, or Windows.") : null);
         await served;
 
-        Assert.Equal(isCrash, _lifelines.HasClosed(Sender));
-        Assert.False(_lifelines.Hears(Sender));
+        Assert.Equal(isCrash, _receiver.HasClosed(Sender));
+        Assert.False(_receiver.Hears(Sender));
     }
 
     [Fact]
-    public async Task A_new_lifeline_withdraws_the_close_of_the_old_one()
+    public async Task A_new_heartbeat_connection_withdraws_the_close_of_the_old_one()
     {
-        var greeting = new Greeting(GreetingKind.Lifeline, _lifelines.Expect(Sender)).Encode();
+        var greeting = new Greeting(GreetingKind.Heartbeats, _receiver.Expect(Sender)).Encode();
         var (sender, _, served) = await ConnectAsync(greeting);
         await sender.CompleteAsync();
         await served;
-        Assert.True(_lifelines.HasClosed(Sender));
+        Assert.True(_receiver.HasClosed(Sender));
 
         await ConnectAsync(greeting);
 
-        await Eventually.HoldsAsync(() => Task.FromResult(_lifelines.DeniesCrash(Sender)));
+        await Eventually.HoldsAsync(() => Task.FromResult(_receiver.DeniesCrash(Sender)));
     }
 
     [Fact]
-    public async Task A_lifeline_without_the_token_is_closed_and_proves_nothing()
+    public async Task A_heartbeat_connection_without_the_token_is_closed_and_proves_nothing()
     {
-        _lifelines.Expect(Sender);
+        _receiver.Expect(Sender);
 
-        var (_, _, served) = await ConnectAsync(new Greeting(GreetingKind.Lifeline, Guid.NewGuid()).Encode());
+        var (_, _, served) = await ConnectAsync(new Greeting(GreetingKind.Heartbeats, Guid.NewGuid()).Encode());
         await served;
 
-        Assert.False(_lifelines.DeniesCrash(Sender) || _lifelines.HasClosed(Sender));
+        Assert.False(_receiver.DeniesCrash(Sender) || _receiver.HasClosed(Sender));
     }
 
     [Theory]
     [InlineData(7, "CPL1here")]
     [InlineData(6, "")]
-    public async Task A_silo_answers_no_knock_for_an_earlier_one_at_its_address(int generation, string answer)
+    public async Task A_silo_answers_no_probe_for_an_earlier_one_at_its_address(int generation, string answer)
     {
         var (sender, answers, served) =
-            await ConnectAsync(Greeting.KnockFor(SiloAddress.New(Self.Endpoint, generation)).Encode());
+            await ConnectAsync(Greeting.ProbeFor(SiloAddress.New(Self.Endpoint, generation)).Encode());
         await sender.CompleteAsync();
         await served;
 
@@ -110,7 +110,7 @@ public sealed class LifelineTests : IDisposable
         await inward.Writer.WriteAsync(first);
         var connection = new DefaultConnectionContext { Transport = new Duplex(inward.Reader, outward.Writer) };
         next ??= static _ => throw new InvalidOperationException("The connection was passed on to Orleans.");
-        return (inward.Writer, outward.Reader, _lifelines.AcceptAsync(connection, next));
+        return (inward.Writer, outward.Reader, _receiver.AcceptAsync(connection, next));
     }
 
     private sealed record Duplex(PipeReader Input, PipeWriter Output) : IDuplexPipe;

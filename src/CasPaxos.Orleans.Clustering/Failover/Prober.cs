@@ -6,15 +6,15 @@ using Orleans.Runtime.Services;
 
 namespace CasPaxos.Orleans.Failover;
 
-/// <summary>Examines a suspect, and asks other silos to do the same (rules F2 to F4).</summary>
-internal sealed class Witnesses(
+/// <summary>Probes a suspect, and asks other silos to do the same (rules F2 to F4).</summary>
+internal sealed class Prober(
     IServiceProvider services,
     CasPaxosMembershipTable table,
     ProbeSettings settings,
     IClusterMembershipService membership,
     IClusterManifestProvider manifests,
     ILocalSiloDetails self,
-    Lifelines lifelines,
+    HeartbeatReceiver receiver,
     INodeSurvey? nodes = null) : GrainServiceClient<IWitnessService>(services)
 {
     public const int PeersMax = 10;
@@ -23,10 +23,10 @@ internal sealed class Witnesses(
     private const int RelaysMax = 2;
 
     private const string GuardProperty = "caspaxos.eviction-guard";
-    private const string LifelineProperty = "caspaxos.lifeline";
+    private const string HeartbeatProperty = "caspaxos.lifeline";
 
     private static readonly TimeSpan PingMax = TimeSpan.FromMilliseconds(400);
-    private static readonly TimeSpan SecondLook = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan SecondProbe = TimeSpan.FromMilliseconds(300);
     private static readonly TimeSpan StragglersMax = TimeSpan.FromMilliseconds(400);
 
     /// <summary>A clock that never jumps.</summary>
@@ -42,11 +42,11 @@ internal sealed class Witnesses(
     public bool? HasGuard(SiloAddress silo) => Announces(silo, GuardProperty);
 
     /// <inheritdoc cref="HasGuard"/>
-    public bool? HasLifelines(SiloAddress silo) => Announces(silo, LifelineProperty);
+    public bool? SendsHeartbeats(SiloAddress silo) => Announces(silo, HeartbeatProperty);
 
-    /// <summary>True if a silo answers knocks and roll calls. Only active silos have manifests.</summary>
+    /// <summary>True if a silo answers probes and heartbeat requests. Only active silos have manifests.</summary>
     public bool IsCurrent(SiloAddress silo) =>
-        HasLifelines(silo) ?? FindOthers(SiloStatus.Active).All(other => HasLifelines(other) != false);
+        SendsHeartbeats(silo) ?? FindOthers(SiloStatus.Active).All(other => SendsHeartbeats(other) != false);
 
     /// <summary>Returns other silos, beginning after this one, so that each is among the first of some.</summary>
     public IEnumerable<SiloAddress> FindOthers(params SiloStatus[] states) =>
@@ -75,69 +75,69 @@ internal sealed class Witnesses(
         SoonAsync(CallAsync(silo), cancellationToken);
 
     /// <summary>Asks on a new connection, since TCP can keep an old one silent long after an outage.</summary>
-    public async Task<Finding> KnockAsync(SiloAddress silo) => IsCurrent(silo) ? await Ports.KnockAsync(silo)
+    public async Task<Finding> ProbeAsync(SiloAddress silo) => IsCurrent(silo) ? await Ports.ProbeAsync(silo)
         : await Ports.RefusesAsync(silo.Endpoint, CancellationToken.None) ? Finding.Refuses
         : Finding.Unsure;
 
     /// <summary>True if a silo answers at once in any way.</summary>
     public async Task<bool> AnswersAsync(SiloAddress silo, CancellationToken cancellationToken)
     {
-        if (lifelines.Hears(silo) || HasGuard(silo) == false)
+        if (receiver.Hears(silo) || HasGuard(silo) == false)
         {
-            return lifelines.Hears(silo);
+            return receiver.Hears(silo);
         }
 
         var findings = await Task.WhenAll(
-            PingAsync(silo, cancellationToken), SoonAsync(KnockAsync(silo), cancellationToken));
+            PingAsync(silo, cancellationToken), SoonAsync(ProbeAsync(silo), cancellationToken));
         return findings.Contains(Finding.Answers);
     }
 
     /// <summary>Returns the suspects of another silo that answer this one.</summary>
     public async Task<SiloAddress[]> FindLivingAsync(SiloAddress[] suspects)
     {
-        var answers = await Task.WhenAll(suspects.Select(async silo => lifelines.Hears(silo)
+        var answers = await Task.WhenAll(suspects.Select(async silo => receiver.Hears(silo)
             || (membership.CurrentSnapshot.Members.ContainsKey(silo)
-                && await SoonAsync(KnockAsync(silo), CancellationToken.None) == Finding.Answers)));
+                && await SoonAsync(ProbeAsync(silo), CancellationToken.None) == Finding.Answers)));
         return [.. suspects.Where((_, place) => answers[place])];
     }
 
     /// <summary>Asks a few other silos which of the suspects answer them.</summary>
     public IEnumerable<Task<SiloAddress[]>> AskAround(SiloAddress[] suspects) => FindOthers(SiloStatus.Active)
-        .Except(suspects).Where(silo => HasLifelines(silo) == true).Shuffle().Take(RelaysMax)
+        .Except(suspects).Where(silo => SendsHeartbeats(silo) == true).Shuffle().Take(RelaysMax)
         .Select(async silo => await GetGrainService(silo).FindLivingAsync(suspects));
 
-    /// <summary>Returns the token with which this silo opens its lifeline to another.</summary>
+    /// <summary>Returns the token with which this silo opens its heartbeat connection to another.</summary>
     public Task<Guid> FetchTokenAsync(SiloAddress watcher) => GetGrainService(watcher).ExpectAsync(self.SiloAddress);
 
-    /// <summary>Gives the testimony of this silo.</summary>
+    /// <summary>Gives the probe result of this silo.</summary>
     public async Task<Finding> ExamineAsync(SiloAddress suspect, int? slot, CancellationToken cancellationToken)
     {
-        var first = await LookAsync(suspect, slot, cancellationToken);
+        var first = await CheckAsync(suspect, slot, cancellationToken);
         if (first != Finding.Refuses)
         {
             return first;
         }
 
-        await Task.Delay(SecondLook, cancellationToken);
-        return await LookAsync(suspect, slot, cancellationToken);
+        await Task.Delay(SecondProbe, cancellationToken);
+        return await CheckAsync(suspect, slot, cancellationToken);
     }
 
-    /// <summary>Returns the testimony of this silo, and of the others that answer soon after it.</summary>
-    public async Task<List<Testimony>> HearAsync(SiloAddress suspect, CancellationToken cancellationToken)
+    /// <summary>Returns the probe result of this silo, and of the others that answer soon after it.</summary>
+    public async Task<List<ProbeResult>> GatherAsync(SiloAddress suspect, CancellationToken cancellationToken)
     {
         var slot = nodes?.FindSlot(suspect);
         var others = FindOthers(SiloStatus.Active, SiloStatus.Joining).Except([suspect]).Take(PeersMax)
             .Select(AskAsync).ToList();
         others.ForEach(static call => call.Ignore());
-        var own = new Testimony(self.Name, await ExamineAsync(suspect, slot, cancellationToken), Now);
+        var own = new ProbeResult(self.Name, await ExamineAsync(suspect, slot, cancellationToken), Now);
         Task all = Task.WhenAll(others);
         all.Ignore();
         await all.WaitAsync(StragglersMax, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return [own, .. await Task.WhenAll(others.Where(static call => call.IsCompletedSuccessfully))];
 
-        async Task<Testimony> AskAsync(SiloAddress witness) => new(
-            membership.CurrentSnapshot.Members[witness].Name,
-            (Finding)await GetGrainService(witness).ExamineAsync(suspect, slot),
+        async Task<ProbeResult> AskAsync(SiloAddress peer) => new(
+            membership.CurrentSnapshot.Members[peer].Name,
+            (Finding)await GetGrainService(peer).ExamineAsync(suspect, slot),
             Now);
     }
 
@@ -173,9 +173,9 @@ internal sealed class Witnesses(
         return question.IsCompletedSuccessfully ? await question : Finding.Unsure;
     }
 
-    private async Task<Finding> LookAsync(SiloAddress suspect, int? slot, CancellationToken cancellationToken)
+    private async Task<Finding> CheckAsync(SiloAddress suspect, int? slot, CancellationToken cancellationToken)
     {
-        // A witness that cannot read the membership may itself be the one that is cut off.
+        // An observer that cannot read the membership may itself be the one that is cut off.
         if ((await table.ReadRecordAsync(cancellationToken))?.Find(suspect) is not { Status: SiloStatus.Active })
         {
             return Finding.Unsure;
@@ -196,7 +196,7 @@ internal sealed class Witnesses(
 
     private async Task<bool> PortsRefuseAsync(SiloAddress suspect, int? slot, CancellationToken cancellationToken)
     {
-        if (!settings.EvictsOnRefusal || lifelines.DeniesCrash(suspect))
+        if (!settings.EvictsOnRefusal || receiver.DeniesCrash(suspect))
         {
             return false;
         }
@@ -217,7 +217,7 @@ internal sealed class Witnesses(
         {
             if (grainClass.IsAssignableTo(typeof(IManagementGrain)))
             {
-                properties[GuardProperty] = properties[LifelineProperty] = "true";
+                properties[GuardProperty] = properties[HeartbeatProperty] = "true";
             }
         }
     }

@@ -5,12 +5,12 @@ using Microsoft.Extensions.Logging;
 
 namespace CasPaxos.Orleans.Failover;
 
-/// <summary>Keeps a lifeline open to each of the next silos on the ring, and sends it a byte in each round.</summary>
+/// <summary>Keeps a connection open to the next silos on the ring, and sends each one byte a round.</summary>
 /// <remarks>
-/// The receiver takes an orderly close for the end of this process. So a lifeline is never closed while both silos run,
-/// and never gets data: a socket with unread data is reset instead. Orleans' own sockets are always reset.
+/// The receiver takes an orderly close for the end of this process. So a connection is never closed while both silos
+/// run, and never gets data: a socket with unread data is reset instead. Orleans' own sockets are always reset.
 /// </remarks>
-internal sealed partial class Pulses(IServiceProvider services, ILogger<Pulses> logger)
+internal sealed partial class HeartbeatSender(IServiceProvider services, ILoggerFactory loggers)
     : FailoverTask(ServiceLifecycleStage.AfterRuntimeGrainServices)
 {
     /// <summary>Linux's <c>TCP_USER_TIMEOUT</c>.</summary>
@@ -22,16 +22,19 @@ internal sealed partial class Pulses(IServiceProvider services, ILogger<Pulses> 
     private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(4);
 
-    /// <summary>Null until the first lifeline to a silo has opened, and then true while one is open.</summary>
+    /// <summary>Null until the first connection to a silo has opened, and then true while one is open.</summary>
     private readonly ConcurrentDictionary<SiloAddress, bool?> _watchers = [];
 
-    private readonly SparePulses _spare = new();
+    private readonly SpareHeartbeats _spare = new();
 
-    private Witnesses Witnesses => field ??= services.GetRequiredService<Witnesses>();
+    /// <summary>Users filter by the category, so it keeps its released name.</summary>
+    private readonly ILogger _logger = loggers.CreateLogger("CasPaxos.Orleans.Failover.Pulses");
+
+    private Prober Prober => field ??= services.GetRequiredService<Prober>();
 
     private IClusterMembershipService Membership => field ??= services.GetRequiredService<IClusterMembershipService>();
 
-    /// <summary>True if the lifeline to a silo has been open before, and is not.</summary>
+    /// <summary>True if the heartbeat connection to a silo has been open before, and is not.</summary>
     public bool IsBroken(SiloAddress watcher) => _watchers.GetValueOrDefault(watcher) == false;
 
     protected override async Task RunAsync(CancellationToken stop)
@@ -42,8 +45,8 @@ internal sealed partial class Pulses(IServiceProvider services, ILogger<Pulses> 
             return;
         }
 
-        // The lifelines outlast this stage of the stop, until the silo has declared itself dead.
-        var end = services.GetRequiredService<Lifelines>().Ended;
+        // The heartbeat connections outlast this stage of the stop, until the silo has declared itself dead.
+        var end = services.GetRequiredService<HeartbeatReceiver>().Ended;
         if (!settings.IsExplicit)
         {
             _spare.Start(end);
@@ -51,9 +54,9 @@ internal sealed partial class Pulses(IServiceProvider services, ILogger<Pulses> 
 
         await foreach (var _ in services.GetRequiredService<IClusterManifestProvider>().Updates.WithCancellation(stop))
         {
-            foreach (var silo in Witnesses.FindOthers(SiloStatus.Active).Take(ReachRules.LifelinesMax))
+            foreach (var silo in Prober.FindOthers(SiloStatus.Active).Take(ReachRules.ObserversMax))
             {
-                if (Witnesses.HasLifelines(silo) == true && _watchers.TryAdd(silo, null))
+                if (Prober.SendsHeartbeats(silo) == true && _watchers.TryAdd(silo, null))
                 {
                     Detached.Start(() => KeepAsync(silo, end)).Ignore();
                 }
@@ -66,10 +69,10 @@ internal sealed partial class Pulses(IServiceProvider services, ILogger<Pulses> 
         Guid? token = null;
         for (var pause = PauseMin; IsMember(watcher); pause = 2 * pause < PauseMax ? 2 * pause : PauseMax)
         {
-            var began = Witnesses.Now;
+            var began = Prober.Now;
             try
             {
-                token ??= await Witnesses.FetchTokenAsync(watcher).WaitAsync(end);
+                token ??= await Prober.FetchTokenAsync(watcher).WaitAsync(end);
                 await SendAsync(watcher, token.Value, end);
             }
             catch (Exception failure) when (!end.IsCancellationRequested)
@@ -78,7 +81,7 @@ internal sealed partial class Pulses(IServiceProvider services, ILogger<Pulses> 
             }
 
             _watchers.TryUpdate(watcher, false, true);
-            var lasted = Witnesses.Now - began;
+            var lasted = Prober.Now - began;
             if (lasted > PauseMax)
             {
                 pause = PauseMin;
@@ -102,19 +105,19 @@ internal sealed partial class Pulses(IServiceProvider services, ILogger<Pulses> 
         }
 
         TryLimitRepetitions(socket);
-        var kind = OperatingSystem.IsWindows() ? GreetingKind.AbruptLifeline : GreetingKind.Lifeline;
+        var kind = OperatingSystem.IsWindows() ? GreetingKind.AbruptHeartbeats : GreetingKind.Heartbeats;
         await socket.SendAsync(new Greeting(kind, token).Encode(), end);
         _watchers[watcher] = true;
         using var rounds = new PeriodicTimer(Suspicion.Round);
-        var pulse = new byte[1];
+        var heartbeat = new byte[1];
         try
         {
-            _spare.OnPulse(socket, Witnesses.Now);
+            _spare.OnSent(socket, Prober.Now);
             while (await rounds.WaitForNextTickAsync(end) && IsMember(watcher))
             {
                 await Task.Yield(); // Timers can pass the queue of a starved thread pool, and calls cannot.
-                await socket.SendAsync(pulse, end);
-                _spare.OnPulse(socket, Witnesses.Now);
+                await socket.SendAsync(heartbeat, end);
+                _spare.OnSent(socket, Prober.Now);
             }
         }
         finally
@@ -135,13 +138,13 @@ internal sealed partial class Pulses(IServiceProvider services, ILogger<Pulses> 
         }
         catch (SocketException)
         {
-            // Some sandboxes lack the option. The pulses then resume later, and knocks stand in for them.
+            // Some sandboxes lack the option. The heartbeats then resume later, and probes stand in for them.
         }
     }
 
     private bool IsMember(SiloAddress silo) =>
         Membership.CurrentSnapshot.GetSiloStatus(silo) is not (SiloStatus.None or SiloStatus.Dead);
 
-    [LoggerMessage(3066, LogLevel.Debug, "The lifeline to silo {Silo} is broken, and is opened again: {Reason}")]
+    [LoggerMessage(3066, LogLevel.Debug, "The heartbeat connection to silo {Silo} is opened again: {Reason}")]
     private partial void LogBroken(SiloAddress silo, string reason);
 }

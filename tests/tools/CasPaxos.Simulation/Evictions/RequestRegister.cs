@@ -1,7 +1,7 @@
 namespace CasPaxos.Simulation.Evictions;
 
-/// <summary>The register that all observers write to call the roll.</summary>
-internal sealed class RollRegister(SimulationRandom random)
+/// <summary>The register that all observers write to request heartbeats.</summary>
+internal sealed class RequestRegister(SimulationRandom random)
 {
     private int _callers;
     private bool _isTaken;
