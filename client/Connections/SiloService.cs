@@ -3,6 +3,7 @@ using CasPaxos.AdoNet;
 using CasPaxos.Changes;
 using CasPaxos.Grpc;
 using CasPaxos.Orleans;
+using CasPaxos.Postgres;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Databases;

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using CasPaxos.AdoNet;
+using CasPaxos.Postgres;
 using CasPaxos.Registers.Databases;
 using Npgsql;
 

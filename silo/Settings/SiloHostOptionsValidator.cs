@@ -1,6 +1,7 @@
 using System.Net;
 using CasPaxos.AdoNet;
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Postgres;
 using CasPaxos.Registers.Databases;
 using Microsoft.Extensions.Options;
 using Npgsql;
