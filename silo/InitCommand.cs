@@ -1,6 +1,7 @@
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Postgres;
+using CasPaxos.Registers;
 using CasPaxos.Registers.Slots;
 using Orleans.Configuration;
 
@@ -86,7 +87,7 @@ internal static class InitCommand
 
         if (connectionStrings.Count == 0)
         {
-            Console.WriteLine($"The slots are in grain storage: {Elsewhere}.");
+            Say($"The slots are in grain storage: {Elsewhere}.");
             return;
         }
 
@@ -180,12 +181,12 @@ internal static class InitCommand
 
     private static void Tell(Configuration made, IEnumerable<string> warnings)
     {
-        Console.WriteLine(
+        Say(
             $"Cluster {made.ClusterId}, epoch {made.Epoch}: {made.Slots} slots, {made.PrepareQuorum} must promise, " +
             $"{made.AcceptQuorum} must accept.");
         for (var slot = 0; slot < made.Slots; slot++)
         {
-            Console.WriteLine($"Slot {slot}: incarnation {made.Incarnations[slot]}.");
+            Say($"Slot {slot}: incarnation {made.Incarnations[slot]}.");
         }
 
         foreach (var warning in warnings.Concat(DatabaseStores.FindCaveats(made)))
@@ -217,4 +218,7 @@ internal static class InitCommand
             $"{Elsewhere}: this initialises the replicas in databases too.",
         ]);
     }
+
+    /// <summary>A pipe gets the released words, which scripts look for.</summary>
+    private static void Say(string line) => Console.WriteLine(Console.IsOutputRedirected ? line : ManualWords.Of(line));
 }

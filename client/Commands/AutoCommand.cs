@@ -66,11 +66,11 @@ internal static class AutoCommand
         var (now, nodes) = (TimeProvider.System.GetUtcNow(), Describe(view, healing).ToList());
         var pausedUntil = healing.PausedUntil > now ? healing.PausedUntil : null;
         var table = new TextTable("ADDRESS", "ROLE", "STATE", "ZONE");
-        nodes.ForEach(node => table.Add(node.Address, node.Role, node.State, node.Zone ?? "-"));
+        nodes.ForEach(node => table.Add(node.Address, Wording.Of(node.Role), node.State, node.Zone ?? "-"));
         return context.Finish(
             ExitCodes.Applied,
             new { on = healing.On == true, pausedUntil, nodes, grows = healing.Grows },
-            [healing.Describe(now), .. table.Lines(), .. Advise(view, healing)]);
+            [Wording.Of(healing.Describe(now)), .. table.Lines(), .. Advise(view, healing)]);
     }
 
     private static TimeSpan ReadPause(CommandContext context) => (context.Get(Action), context.Get(For)) switch

@@ -73,7 +73,7 @@ internal static class InitCommand
             ClusterId = RestoreState.NewClusterId(),
         };
         var (made, warnings) = await MakeAsync(context, ReadSlots(context), init, WaitSecondsDefault, "");
-        context.Printer.Note(string.Join('\n', Describe(made, warnings)));
+        context.Printer.Note(Wording.Of(string.Join('\n', Describe(made, warnings))));
         WarnOfFewCopies(context, made);
     }
 
@@ -93,7 +93,7 @@ internal static class InitCommand
         var exitCode = context.Finish(
             ExitCodes.Applied,
             new { made.ClusterId, made.Epoch, made.PrepareQuorum, made.AcceptQuorum, made.Members, warnings },
-            Describe(made, warnings));
+            Describe(made, warnings).Select(Wording.Of));
         WarnOfFewCopies(context, made);
         return exitCode;
     }

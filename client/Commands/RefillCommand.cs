@@ -166,7 +166,8 @@ internal static class RefillCommand
         var next = hasQuorum
             ? "The cluster has a quorum. Refill each other promoted replica with 'caspaxos cluster refill'."
             : "The cluster has no quorum yet. Confirm another promoted replica, or bring one back.";
-        return context.Finish(ExitCodes.Applied, new { slot, hasQuorum }, [$"Slot {slot} may serve again. {next}"]);
+        return context.Finish(
+            ExitCodes.Applied, new { slot, hasQuorum }, [Wording.Of($"Slot {slot} may serve again. {next}")]);
     }
 
     /// <summary>Adds the confirmation to the history, for whoever later looks for the cause of a loss.</summary>

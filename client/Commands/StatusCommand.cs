@@ -103,12 +103,12 @@ internal static partial class StatusCommand
         var votes = status.Quorums is { IsWeighted: true } half
             ? $" votes, and they have {half.VotesOf(SlotSet.Of(status.Serving))}"
             : "";
-        printer.Line(string.Create(
+        printer.Line(Wording.Of(string.Create(
             CultureInfo.InvariantCulture,
             $"Cluster {status.ClusterId}, epoch {status.Epoch}; quorum: {(lacksQuorum ? "NO" : "yes")} " +
             $"({status.Slots.Count(slot => slot.Serves)} of {status.Slots.Count} slots serve; prepare needs " +
             $"{status.PrepareQuorum}, accept {status.AcceptQuorum}{votes}" +
-            $"{(status.Teams is null ? "" : " in team 0")})"));
+            $"{(status.Teams is null ? "" : " in team 0")})")));
         printer.Line(StopRule.Describe(status.StopObstacle)); // Scripts look for the same line whatever the stores are.
         TeamTable.Lines(status.Teams, status.Slots).ToList().ForEach(printer.Line);
         if (status.Silos.Count > 0)
@@ -153,9 +153,9 @@ internal static partial class StatusCommand
     public static IEnumerable<SlotStatusInfo> Redact(IEnumerable<SlotStatusInfo> slots) =>
         slots.Select(slot => slot with { Problem = slot.Problem is { } problem ? Redaction.Apply(problem) : null });
 
-    public static TextTable SiloTable(IEnumerable<SiloStatusInfo> silos, string replica = "SLOT")
+    public static TextTable SiloTable(IEnumerable<SiloStatusInfo> silos)
     {
-        var table = new TextTable("SILO", "NAME", "STATE", replica, "VERSION");
+        var table = new TextTable("SILO", "NAME", "STATE", "SLOT", "VERSION");
         foreach (var silo in silos)
         {
             table.Add(silo.Address ?? "-", silo.Name ?? "-", silo.State, Text(silo.Slot), silo.Version ?? "-");
@@ -170,7 +170,8 @@ internal static partial class StatusCommand
         var withSilos = status.Silos.Count > 0;
         var nowhere = status.Silos.Any(silo => silo.Address is null) ? "-" : "nowhere";
         string[] own = ["SLOT", "SERVES", "EPOCH", "FLOOR", "VERSION FLOOR", "ROWS (ABOUT)"];
-        var table = new TextTable(withSilos ? [.. own, "SHARD", "ACCEPTOR ON", "REACHABLE", "AT HOME"] : own);
+        var stripe = Console.IsOutputRedirected ? "SHARD" : "STRIPE";
+        var table = new TextTable(withSilos ? [.. own, stripe, "ACCEPTOR ON", "REACHABLE", "AT HOME"] : own);
         foreach (var slot in status.Slots)
         {
             string[] first =

@@ -27,7 +27,7 @@ internal static class VerifyCommand
         Job.Prefix, Job.After, Job.Rate, Repair, DryRun);
 
     /// <summary>Says what a state means, and what to do.</summary>
-    public static string Explain(CopyState state) => $"{Job.NameOf(state)}: " + state switch
+    public static string Explain(CopyState state) => $"{Job.NameOf(state)}: " + Wording.Of(state switch
     {
         CopyState.Missing => "the slot was away, or its row was deleted. 'verify --repair' copies the value.",
         CopyState.Behind => "the slot was away, or an old row was put back. 'verify --repair' copies the value.",
@@ -43,7 +43,7 @@ internal static class VerifyCommand
         CopyState.Unreadable => "a newer version has written the value. Upgrade this program.",
         CopyState.Incomplete => "a part of this large value is lost. Import it from a backup, or delete it.",
         _ => "no slot has a newer value.",
-    };
+    });
 
     private static async Task<int> RunAsync(CommandContext context)
     {
@@ -64,8 +64,8 @@ internal static class VerifyCommand
                 {
                     shown.Add(finding);
                     context.Printer.Detail(
-                        $"{Job.NameOf(finding.State)}\tslot {finding.Slot}\t{ShellText.Escape(finding.Key)}" +
-                        (finding.Repaired ? "\trepaired" : ""));
+                        $"{Job.NameOf(finding.State)}\t{Wording.Of("slot")} {finding.Slot}\t" +
+                        ShellText.Escape(finding.Key) + (finding.Repaired ? "\trepaired" : ""));
                 }
             }
         }
@@ -101,7 +101,7 @@ internal static class VerifyCommand
             $"Registers: {report.Registers:N0}. Tombstones: {report.Deleted:N0}. Keys with only a promise: " +
             $"{report.PromisesOnly:N0}.",
             report.Unrepaired > 0 ? $"Copies that need attention: {report.Unrepaired:N0}."
-            : !report.Complete ? "Not all slots have answered. 'caspaxos status' shows why."
+            : !report.Complete ? Wording.Of("Not all slots have answered. 'caspaxos status' shows why.")
             : report.Ended is null ? "The copies so far are current."
             : report.BeganAfter is { } key ? $"The copies after '{key}' are current. Earlier ones were not read."
             : "All copies are current.",

@@ -37,8 +37,7 @@ internal static class MigrationReport
             problems.Count == 0 ? ExitCodes.Applied : ExitCodes.Problems,
             new { dryRun = isDryRun, databases = results, reminders, warnings, problems },
             [
-                .. results.Select(Describe),
-                .. problems,
+                .. results.Select(Describe).Concat(problems).Select(Wording.Of),
                 migrator is null ? "There is nothing to migrate."
                     : isDryRun ? "Nothing was changed."
                     : $"The migration is complete. Reminders moved: {reminders:N0}. Start the silos of this version.",

@@ -7,14 +7,12 @@ internal static class TeamTable
 {
     /// <param name="teams">Null for a cluster that has not grown, which needs no table.</param>
     /// <param name="slots">The state of the slots; null if they were not asked.</param>
-    /// <param name="forPeople">True for the manual's words. Scripts read the other ones.</param>
     public static IEnumerable<string> Lines(
-        IReadOnlyList<TeamStatusInfo>? teams, IReadOnlyList<SlotStatusInfo>? slots = null, bool forPeople = false)
+        IReadOnlyList<TeamStatusInfo>? teams, IReadOnlyList<SlotStatusInfo>? slots = null)
     {
         var serving = slots?.Where(static slot => slot.Serves).Select(static slot => slot.Slot);
         var zoned = (slots ?? []).Where(static slot => slot.Store?.Zone is not null).ToList();
-        string[] columns =
-            [forPeople ? "SHARD" : "TEAM", forPeople ? "REPLICAS" : "SLOTS", "PARTITIONS", "SHARE", "CHANGE"];
+        string[] columns = ["TEAM", "SLOTS", "PARTITIONS", "SHARE", "CHANGE"];
         columns = zoned.Count == 0 ? columns : [.. columns, "ZONES"];
         var table = new TextTable(serving is null ? columns : [.. columns, "QUORUM"]);
         foreach (var team in teams ?? [])

@@ -47,16 +47,16 @@ internal static class ProductionCommand
         foreach (var check in checks)
         {
             var result = $"{check.Result}";
-            table.Add(
-                check.Name, check.Remedy is null ? result.ToLowerInvariant() : result.ToUpperInvariant(), check.Detail);
+            result = check.Remedy is null ? result.ToLowerInvariant() : result.ToUpperInvariant();
+            table.Add(check.Name, result, Wording.Of(check.Detail));
             if (check.Remedy is not null)
             {
-                table.Add("", "", $"Remedy: {check.Remedy}");
+                table.Add("", "", $"Remedy: {Wording.Of(check.Remedy)}");
             }
 
             if (check.Note is not null)
             {
-                table.Add("", "", $"Note: {check.Note}");
+                table.Add("", "", $"Note: {Wording.Of(check.Note)}");
             }
         }
 

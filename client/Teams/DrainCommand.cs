@@ -48,13 +48,16 @@ internal static class DrainCommand
             if (context.Get(GrowCommand.DryRun))
             {
                 var (draining, leaving, lines) = await plan.PreviewAsync();
-                return context.Finish(ExitCodes.Applied, new { draining, leaving }, [.. lines, "Nothing was changed."]);
+                return context.Finish(
+                    ExitCodes.Applied,
+                    new { draining, leaving },
+                    [.. lines.Select(Wording.Of), "Nothing was changed."]);
             }
 
             await plan.RunAsync((members, conclusion) =>
             {
                 report.Members(members);
-                context.Printer.Note(conclusion);
+                context.Printer.Note(Wording.Of(conclusion));
             });
             return ExitCodes.Applied;
         });

@@ -53,7 +53,8 @@ internal static class GrowCommand
         var report = new ClusterReport(context.Printer);
         try
         {
-            return await work(new(service.Admin, request, context.Printer.Note, report.Report, context.Token), report);
+            void Note(string text) => context.Printer.Note(Wording.Of(text));
+            return await work(new(service.Admin, request, Note, report.Report, context.Token), report);
         }
         catch (OperationCanceledException) when (context.Token.IsCancellationRequested && !context.Get(DryRun))
         {
@@ -70,7 +71,7 @@ internal static class GrowCommand
             return context.Finish(
                 ExitCodes.Applied,
                 new { plan.Members, plan.Wanted, teams, obstacle = (plan.First as HealingStep.Warn)?.Why },
-                [.. plan.Describe(), "Nothing was changed."]);
+                [.. plan.Describe().Select(Wording.Of), "Nothing was changed."]);
         }
 
         report.Members(await plan.RunAsync());

@@ -2,6 +2,7 @@ using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Overviews;
 using CasPaxos.Orleans.Service;
+using CasPaxos.Registers;
 using CasPaxos.Registers.Membership;
 using Microsoft.AspNetCore.Http;
 using static System.FormattableString;
@@ -150,8 +151,9 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
         <div>{(cluster.History is not [_, ..] events ? (Html?)null : Table(
             "Changes of the members",
             ["Time", "By", "What", "Why"],
-            events.Select(static object?[] (one) => [$"{one.At:u}", one.By, one.What, one.Reason])))}
-        <p class="hint">{cluster.Healing}</p></div>
+            events.Select(static object?[] (one) =>
+                [$"{one.At:u}", one.By, ManualWords.Of(one.What), ManualWords.Of(one.Reason ?? "")])))}
+        <p class="hint">{ManualWords.Of(cluster.Healing ?? "")}</p></div>
         """);
 
     private static Html? Progress(Visit visit, Overview cluster) => cluster.Change is not { } change ? null : H($"""

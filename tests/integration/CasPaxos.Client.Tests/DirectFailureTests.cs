@@ -30,12 +30,32 @@ public sealed class DirectFailureTests(PostgresFixture postgres)
             Assert.Matches("NEEDS ATTENTION: 2 of 3 replicas serve(?s:.*)Replica 1 does not serve", shown.Text);
             Assert.Contains("cluster replace --slot 1", shown.Text);
             Assert.DoesNotMatch("Warning: Replica 1|FLOOR|Slot", shown.Text);
-            Assert.Contains("VERSION FLOOR", details.Text);
+            Assert.Matches(@"2 of 3 replicas serve(?s:.*)\nREPLICA  SERVES .*VERSION FLOOR", details.Text);
+            Assert.Matches(@"2 of 3 slots serve(?s:.*)\nSLOT  SERVES .*VERSION FLOOR", status.Text);
         }
         finally
         {
             await postgres.Cluster.Servers[1].RestartAsync();
         }
+    }
+
+    [SkippableTheory]
+    [InlineData("cluster show")]
+    [InlineData("inspect worded")]
+    [InlineData("verify --prefix worded")]
+    [InlineData("check production")]
+    public async Task A_terminal_gets_replicas_and_a_pipe_gets_slots(string command)
+    {
+        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        var databases = string.Join('|', postgres.Cluster.Servers.Select(one => one.ConnectionString()));
+
+        var piped = await postgres.RunAsync(command.Split(' '));
+        var shown = await CliProcess.OnTerminalAsync(
+            [.. command.Split(' '), "--allow-shared-server", "--direct", databases]);
+
+        Assert.Matches(@"(?i)\bslots?\b", piped.Text);
+        Assert.Matches(@"(?i)\breplicas?\b", shown.Text);
+        Assert.DoesNotMatch(@"(?i)(?<![-:])\b(slot|team)s?\b", shown.Text);
     }
 
     [SkippableFact]
