@@ -130,7 +130,7 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>
                 break;
             case HealingStep.TakeBack:
                 await Changes.Commands.GiveUpAsync(view.Record.Change!.Id, step.Why, stop);
-                LogTakenBack(step.Why);
+                LogTakenBack(ManualWords.Of(step.Why));
                 break;
             case HealingStep.Warn when isLasting:
                 Warn(step.Why);
@@ -156,7 +156,9 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>
                 FindStore = (slot, incarnation) => _stores.Find(slot, incarnation)?.Acceptor,
                 Rate = rate,
             };
-            LogGrows((await commands.TakeAsync(step, view, stop)).History[^1].What, step.Why);
+            var what = (await commands.TakeAsync(step, view, stop)).History[^1].What;
+            (what, var why) = (ManualWords.Of(what), ManualWords.Of(step.Why));
+            LogGrows(what, why);
             _due = TimeSpan.Zero;
             await _members.ResumeAsync(stop);
         }
@@ -181,7 +183,7 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>
         try
         {
             await _members.BeginAsync(change, stop);
-            LogReplaces(step.Slot, step.Address, step.Why);
+            LogReplaces(step.Slot, step.Address, ManualWords.Of(step.Why));
         }
         catch (MemberRefusedException refused)
         {
@@ -224,7 +226,7 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>
     {
         if (_reasons.IsDue(reason))
         {
-            LogCannot(failure: null, reason);
+            LogCannot(failure: null, ManualWords.Of(reason));
         }
     }
 
