@@ -153,6 +153,9 @@ internal static partial class StatusCommand
     public static IEnumerable<SlotStatusInfo> Redact(IEnumerable<SlotStatusInfo> slots) =>
         slots.Select(slot => slot with { Problem = slot.Problem is { } problem ? Redaction.Apply(problem) : null });
 
+    /// <summary>The estimate is negative if PostgreSQL has never analysed the table.</summary>
+    public static string RowsOf(SlotStatusInfo slot) => slot.RowsEstimate is < 0 ? "-" : Text(slot.RowsEstimate);
+
     public static TextTable SiloTable(IEnumerable<SiloStatusInfo> silos)
     {
         var table = new TextTable("SILO", "NAME", "STATE", "SLOT", "VERSION");
@@ -177,9 +180,7 @@ internal static partial class StatusCommand
             string[] first =
             [
                 Text(slot.Slot), slot.Serves ? "yes" : "NO", Text(slot.Epoch), slot.Floor ?? "-",
-                Text(slot.VersionFloor),
-                // Negative if PostgreSQL has never analysed the table.
-                slot.RowsEstimate is < 0 ? "-" : Text(slot.RowsEstimate),
+                Text(slot.VersionFloor), RowsOf(slot),
             ];
             if (!withSilos)
             {

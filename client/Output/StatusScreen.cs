@@ -1,4 +1,3 @@
-using System.Globalization;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Health;
 
@@ -66,8 +65,7 @@ internal static class StatusScreen
                     NodeTable.WholeAsOf(store), NodeTable.Lacking(store),
                 ]
                 : [.. ofNodes.Select(static _ => "-")];
-            var rows = slot.RowsEstimate is >= 0 and var count ? count.ToString(CultureInfo.InvariantCulture) : "-";
-            table.Add([$"{slot.Slot}", slot.Serves ? "yes" : "NO", rows, .. figures]);
+            table.Add([$"{slot.Slot}", slot.Serves ? "yes" : "NO", StatusCommand.RowsOf(slot), .. figures]);
         }
 
         return table;
