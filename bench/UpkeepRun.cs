@@ -1,7 +1,9 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Maintenance;
+using CasPaxos.Sqlite.Storage;
 using CasPaxos.Testing.Disks;
 
 namespace CasPaxos.Bench;
@@ -160,7 +162,10 @@ internal sealed class UpkeepRun(Upkeep work, int states, int slowness)
         });
         return users;
 
-        bool IsCalm() => !_cluster.Stores.Any(static store => store.IsCheckpointing);
+        bool IsCalm() => !_cluster.Stores.Any(static store => LogOf(store).IsShortening);
+
+        [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_log")]
+        static extern ref StoreLog LogOf(Store store);
     }
 
     private async Task<Period> UseBesideAsync(Func<CancellationToken, Task> job)

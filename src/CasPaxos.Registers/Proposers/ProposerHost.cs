@@ -77,9 +77,6 @@ internal sealed class ProposerHost : IReplyTarget, IAdmissionTarget, IThreadPool
     /// <summary>True if nothing is in flight. Another thread may see an old value.</summary>
     public bool IsIdle => _proposer.IsIdle;
 
-    /// <summary>True while a thread passes messages to the proposer, or is about to.</summary>
-    public bool HasMail => Volatile.Read(ref _emptying);
-
     /// <summary>True if the register is probably used again. Another thread may see an old value.</summary>
     public bool IsInUse => _calls.HasReplaced ? _seen?.IsTombstone != true : _lastTicket > 2;
 

@@ -6,7 +6,7 @@ namespace CasPaxos.Sqlite.Storage;
 internal sealed class DiskReserve(string path, long bytes)
 {
     /// <summary>True if the file exists, or if the options ask for none.</summary>
-    public bool IsKept { get; private set; } = bytes == 0;
+    private bool _isKept = bytes == 0;
 
     public bool CanRelease => File.Exists(path);
 
@@ -14,7 +14,7 @@ internal sealed class DiskReserve(string path, long bytes)
     /// <exception cref="StoreException">The disk has no space for it.</exception>
     public void Keep()
     {
-        if (IsKept)
+        if (_isKept)
         {
             return;
         }
@@ -28,7 +28,7 @@ internal sealed class DiskReserve(string path, long bytes)
                 PrivateFile.Create(path, bytes);
             }
 
-            IsKept = true;
+            _isKept = true;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
@@ -44,7 +44,7 @@ internal sealed class DiskReserve(string path, long bytes)
     {
         try
         {
-            IsKept = false;
+            _isKept = false;
             File.Delete(path);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)

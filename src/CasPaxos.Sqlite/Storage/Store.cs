@@ -99,9 +99,6 @@ internal sealed class Store : IDisposable
     /// <summary>The path of the file.</summary>
     public string Path { get; }
 
-    /// <inheritdoc cref="StoreLog.IsShortening"/>
-    public bool IsCheckpointing => _log.IsShortening;
-
     /// <summary>The random id of this opening. If a copy of the file serves, its openings have other ids.</summary>
     public Guid Opening { get; } = Guid.NewGuid();
 
@@ -162,9 +159,6 @@ internal sealed class Store : IDisposable
 
     /// <summary>Free space on the disk, in bytes; 0 if unknown.</summary>
     public long FreeBytes => StorePlace.FreeBytes(System.IO.Path.GetDirectoryName(Path)!);
-
-    /// <summary>True if the reserve exists, which allows the store to empty the log when the disk is full.</summary>
-    public bool HasReserve => _log.Reserve.IsKept;
 
     /// <summary>Opens an existing store.</summary>
     /// <exception cref="StoreException">The store cannot be used. The message says why, and what to do.</exception>

@@ -193,7 +193,7 @@ public sealed class FailureTests
             }
 
             Assert.Empty(refusals);
-            Assert.True(await SharedStore.UseAsync(stores.Options[0], store => Task.FromResult(store.HasReserve)));
+            Assert.Equal(stores.Options[0].ReserveBytes, new FileInfo($"{stores.Options[0].Path}.reserve").Length);
             await AssertHeldAsync(stores.Acceptor, held);
         }
         finally

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using CasPaxos.Acceptors;
 using CasPaxos.Changes;
 using CasPaxos.Registers.Acceptors;
@@ -320,8 +321,12 @@ public sealed class StandingQueueTests
         {
             var open = _calls.FindAll(static call => !call.Task.IsCompleted);
             return open.Count == 0 || (_store.IsAsked
-                && open.TrueForAll(call => _client.Hosts.Find(call.Key) is { IsIdle: false, HasMail: false }));
+                && open.TrueForAll(call => _client.Hosts.Find(call.Key) is { IsIdle: false } host
+                    && !Volatile.Read(ref HasMail(host))));
         }
+
+        [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_emptying")]
+        static extern ref bool HasMail(ProposerHost host);
     }
 
     private sealed record Call(RegisterKey Key, Task<Outcome> Task, double Began)

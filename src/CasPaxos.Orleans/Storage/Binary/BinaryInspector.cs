@@ -36,15 +36,6 @@ internal sealed class BinaryInspector(Serializer serializer)
         Type type, ReadOnlyMemory<byte> payload, ReadOnlyMemory<byte> shape = default) =>
         [.. new ShapeComparison(this, new(shape.Span), type, payload).Problems];
 
-    /// <summary>Returns the shape for a payload that this build has written.</summary>
-    public byte[] DescribePayload(Type type, ReadOnlyMemory<byte> payload) => Describe(
-        type,
-        [
-            .. WireField.Parse(payload).Flatten().Select(static one => one.Type).OfType<WireTypeName>()
-                .Where(static one => one.WellKnownId is null).Distinct().OrderBy(static one => one.Number)
-                .Select(one => FindType(one) ?? typeof(object)),
-        ]);
-
     /// <summary>Returns the shape for a payload that names these types, in this order.</summary>
     public byte[] Describe(Type type, ReadOnlySpan<Type> named)
     {

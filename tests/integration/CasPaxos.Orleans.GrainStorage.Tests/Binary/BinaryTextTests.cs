@@ -95,9 +95,15 @@ public sealed class BinaryTextTests
         {
             var record = _build.Write(state);
             ReadOnlyMemory<byte>[] shapes = [record.Shape, _build.Write(state, format: 1).Shape, default];
+            Type[] named =
+            [
+                .. WireField.Parse(record.Payload).Flatten().Select(static one => one.Type).OfType<WireTypeName>()
+                    .Where(static one => one.WellKnownId is null).Distinct().OrderBy(static one => one.Number)
+                    .Select(one => _build.Inspector.FindType(one) ?? typeof(object)),
+            ];
 
             Assert.All(shapes, shape => Assert.Empty(_build.Inspector.Inspect(state.GetType(), record.Payload, shape)));
-            Assert.Equal(record.Shape.ToArray(), _build.Inspector.DescribePayload(state.GetType(), record.Payload));
+            Assert.Equal(record.Shape.ToArray(), _build.Inspector.Describe(state.GetType(), named));
             Assert.Equal(record.Payload.ToArray(), new WireWriter(WireField.Parse(record.Payload)).ToArray());
         });
 
