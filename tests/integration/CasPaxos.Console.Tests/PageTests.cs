@@ -26,7 +26,7 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
             await Expect(admin.Row("visits/today")).ToContainTextAsync("about");
             await Expect(admin.Main).ToContainTextAsync(new Regex(@"applied\s+[1-9]"));
             await Task.Delay(Environment.GetEnvironmentVariable("CASPAXOS_SCREENSHOTS") is null ? 0 : 20_000);
-            await admin.CheckAsync("cluster");
+            await admin.CheckPicturedAsync("cluster");
         });
         await admin.FillAsync("Reason", "half typed");
 
@@ -44,7 +44,7 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
         await admin.SeesAsync("no answer");
         await cluster.Silos.Silos[2].RestartAsync();
         await Expect(admin.Row("behind")).ToBeVisibleAsync();
-        await admin.CheckAsync("behind");
+        await admin.CheckPicturedAsync("behind");
         await admin.PressAsync("Repair", "now hold the current record");
         await Expect(admin.Row("current")).ToHaveCountAsync(3);
     }
@@ -216,7 +216,7 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
         await Expect(admin.Main).ToContainTextAsync(
             new Regex(@"to Replica 2: prepare (\d+\.\w{8}).*promised.*accept \1.*accepted.*Proposer to You: applied"));
         Assert.Equal("hello", Encoding.UTF8.GetString(await cluster.ReadAsync("greeting")));
-        await admin.CheckAsync("operation");
+        await admin.CheckPicturedAsync("operation");
         await admin.Page.ReloadAsync();
         await admin.SeesAsync("not repeated");
         await admin.PressAsync("Operation", "Key to read");

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using CasPaxos.Testing;
 using Deque.AxeCore.Playwright;
 using Microsoft.Playwright;
 
@@ -11,6 +12,17 @@ namespace CasPaxos.Console.Tests;
 internal sealed class Visitor : IAsyncDisposable
 {
     private const int PatienceMilliseconds = 120_000;
+
+    /// <summary>The navigation and the head of a table are one label each, so that a new item changes them.</summary>
+    private const string ReadLabels = """
+        () => {
+            const text = one => one.innerText.replace(/\s+/g, ' ').trim();
+            const all = selector => [...document.querySelectorAll(selector)];
+            const rows = all('nav, thead tr').map(row => [...row.querySelectorAll('a, th')].map(text).join(' | '));
+            const others = all('h1, h2, h3, label, button, figcaption strong, figcaption.hint').map(text);
+            return [...new Set([...rows, ...others])].filter(Boolean);
+        }
+        """;
 
     private readonly ConcurrentQueue<string> _problems = [];
 
@@ -68,6 +80,27 @@ internal sealed class Visitor : IAsyncDisposable
             Array.ForEach(violations, one => _problems.Enqueue($"{name}{suffix}: {one.Help}: {one.Nodes[0].Html}"));
             Note(await Page.EvaluateAsync<int>("document.documentElement.scrollWidth") > width, $"{name} is too wide");
         }
+    }
+
+    /// <summary>
+    /// Checks a page that the manual has a picture of. The page must still have the labels that it had in the picture.
+    /// </summary>
+    public async Task CheckPicturedAsync(string name)
+    {
+        await Page.WaitForLoadStateAsync();
+        var labels = await Page.EvaluateAsync<string[]>(ReadLabels);
+        await CheckAsync(name);
+        if (Environment.GetEnvironmentVariable("CASPAXOS_SCREENSHOTS") is { } folder)
+        {
+            await File.WriteAllLinesAsync(Path.Combine(folder, $"{name}.txt"), labels);
+            return;
+        }
+
+        // Earlier tests on the same cluster may have given the page further sections, such as a history.
+        var pictured = await File.ReadAllLinesAsync(Checkout.PathOf("docs", "images", $"{name}.txt"));
+        var gone = string.Join('\n', pictured.Except(labels));
+        Assert.NotEmpty(pictured);
+        Note(gone is not "", $"docs/images/{name}.png is stale. Run scripts/screenshots.sh. It has:\n{gone}");
     }
 
     public async ValueTask DisposeAsync()
