@@ -1,15 +1,17 @@
 #!/usr/bin/env bash
-# Writes the reference pages from the code: settings, command options, metrics and log events.
+# Writes the reference pages from the code: settings, command options, metrics, log events and the rules' tests.
 #
 #   scripts/references.sh [--no-build]
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 tests=tests/integration/CasPaxos.Docs.Tests
+tidy=tests/unit/CasPaxos.Tidy.Tests
 case $* in
-    '') scripts/build.sh $tests ;;
+    '') scripts/build.sh $tests; scripts/build.sh $tidy ;;
     --no-build) ;;
     *) echo "Usage: scripts/references.sh [--no-build]" >&2 && exit 2 ;;
 esac
 
 CASPAXOS_WRITE_DOCS=1 dotnet test $tests/bin/Release/net10.0/CasPaxos.Docs.Tests.dll --filter ReferencePageTests
+CASPAXOS_WRITE_DOCS=1 dotnet test $tidy/bin/Release/net10.0/CasPaxos.Tidy.Tests.dll --filter The_tables_of_the_rules

@@ -11,11 +11,24 @@ public sealed partial class DesignTests
 {
     private static readonly string Design = File.ReadAllText(Path.Combine(Repository.Root, "docs", "design.md"));
 
-    private static readonly string Catalog =
-        File.ReadAllText(Path.Combine(Repository.Root, "docs", "reference", "rule-tests.md"));
+    private static readonly string CatalogPath = Path.Combine(Repository.Root, "docs", "reference", "rule-tests.md");
+
+    private static readonly string Catalog = File.ReadAllText(CatalogPath);
 
     /// <summary>The rules whose rows say that they have no test yet.</summary>
     private static readonly string[] Untested = ["F3"];
+
+    [Fact]
+    public void The_tables_of_the_rules_say_what_the_code_says()
+    {
+        var text = new RuleCatalog(RuleIndex.OfCheckout()).Update(Catalog, [.. Codes(Rule().Matches(Design))]);
+        if (Environment.GetEnvironmentVariable("CASPAXOS_WRITE_DOCS") is not null)
+        {
+            File.WriteAllText(CatalogPath, text);
+        }
+
+        Assert.True(text == File.ReadAllText(CatalogPath), "rule-tests.md is out of date. Run scripts/references.sh.");
+    }
 
     [Fact]
     public void Every_rule_and_trap_that_is_cited_is_explained()
@@ -62,8 +75,9 @@ public sealed partial class DesignTests
     [Fact]
     public void Every_mutant_of_the_simulator_is_named()
     {
-        var mutants = SourcesBelow("tests/tools/CasPaxos.Simulation/Mutants/")
-            .SelectMany(source => Mutant().Matches(source)).Select(match => match.Groups["name"].Value).ToList();
+        var mutants = RuleIndex.OfCheckout().Mutants
+            .Where(mutant => mutant.File.StartsWith("tests/tools/CasPaxos.Simulation/", StringComparison.Ordinal))
+            .Select(mutant => mutant.Name).ToList();
 
         Assert.Contains("no-fence", mutants);
         Assert.Equal([], mutants.Where(name => !Catalog.Contains($"`{name}`", StringComparison.Ordinal)));
@@ -114,10 +128,6 @@ public sealed partial class DesignTests
     /// <summary>The name of a test, or of a mutant.</summary>
     [GeneratedRegex("`(?<name>[A-Za-z0-9]+(_[A-Za-z0-9]+)+|[a-z]+(-[a-z]+)+)`")]
     private static partial Regex Name();
-
-    /// <summary>A mutant in the simulator's lists, which begins with its name.</summary>
-    [GeneratedRegex(@"new( Mutant)?\(\s*""(?<name>[a-z]+(-[a-z]+)+)""")]
-    private static partial Regex Mutant();
 
     /// <summary>A link to a test.</summary>
     [GeneratedRegex(@"\]\(\.\./\.\./(?<file>tests/[^)]+\.cs)\)")]
