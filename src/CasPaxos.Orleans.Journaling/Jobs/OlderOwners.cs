@@ -13,7 +13,8 @@ internal sealed class OlderOwners(IServiceMembership membership)
     private readonly ConcurrentDictionary<SiloAddress, bool> _runs = new();
 
     private readonly Lazy<Silences<SiloAddress>> _silences = new(() => new(
-        Math.Max(ClusterPulse.LooksMax, (int)Math.Ceiling(3 * membership.StoredHeartbeatPeriod / ClusterPulse.Period))));
+        Math.Max(
+            ClusterPulse.LooksMax, (int)Math.Ceiling(3 * membership.StoredHeartbeatPeriod / ClusterPulse.Period))));
 
     public async Task<bool> RunsAsync(SiloAddress silo, CancellationToken cancellationToken) =>
         _runs.TryGetValue(silo, out var runs)
