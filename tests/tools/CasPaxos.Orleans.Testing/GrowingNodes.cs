@@ -33,6 +33,8 @@ public sealed class GrowingNodes : IAsyncDisposable
 
     public IReadOnlyList<SiloProcess> Silos => _silos;
 
+    private NodeCommands Commands => new(_scope, Addresses.Take(3));
+
     public string DataOf(int node) => _scope.PathOf($"node-{node}");
 
     /// <summary>Starts further nodes until there are so many, and waits until they listen.</summary>
@@ -78,31 +80,10 @@ public sealed class GrowingNodes : IAsyncDisposable
 
     /// <summary>Runs <c>caspaxos</c>, and returns all that it has printed.</summary>
     /// <exception cref="InvalidOperationException">It has ended with another exit code.</exception>
-    public async Task<string> RunAsync(string arguments, int exitCode = 0)
-    {
-        await using var command = StartCommand(arguments);
-        return await command.WaitForExitAsync(TimeSpan.FromMinutes(10)) is var ended && ended == exitCode
-            ? command.ReadLog()
-            : throw new InvalidOperationException($"{arguments}: exit code {ended}: {command.ReadLog()}");
-    }
+    public Task<string> RunAsync(string arguments, int exitCode = 0) => Commands.RunAsync(arguments, exitCode);
 
     /// <summary>Starts <c>caspaxos</c>. The first three nodes come before any others that the arguments name.</summary>
-    public SiloProcess StartCommand(string arguments)
-    {
-        ArgumentNullException.ThrowIfNull(arguments);
-        var at =
-            arguments.IndexOf("--direct", StringComparison.Ordinal) is >= 0 and var index ? index : arguments.Length;
-        return SiloProcess.Start(
-            new Dictionary<string, string>
-            {
-                ["CASPAXOS_SECRET"] = TestNodes.ClusterSecret,
-                ["CASPAXOS_ALLOW_SHARED_SERVER"] = "true",
-                ["CASPAXOS_TIMEOUT"] = "60", // Long, because the machine may be busy.
-            },
-            _scope.PathOf($"command-{Guid.NewGuid():n}.log"),
-            arguments.Insert(at, string.Concat(Addresses.Take(3).Select(static one => $" --direct {one} "))),
-            program: Path.Combine(AppContext.BaseDirectory, "caspaxos-cli.dll"));
-    }
+    public SiloProcess StartCommand(string arguments) => Commands.Start(arguments);
 
     public ValueTask DisposeAsync() => _scope.DisposeAsync();
 }

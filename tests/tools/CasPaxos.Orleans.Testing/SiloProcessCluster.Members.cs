@@ -3,6 +3,8 @@ namespace CasPaxos.Orleans.Testing;
 // What an operator does with the members of the cluster.
 public sealed partial class SiloProcessCluster
 {
+    private NodeCommands Commands => new(_scope, Nodes.Select(static node => $"{node}"));
+
     /// <summary>Kills a silo, and deletes the store of its node.</summary>
     public async Task LoseAsync(int silo)
     {
@@ -33,23 +35,8 @@ public sealed partial class SiloProcessCluster
 
     /// <summary>Runs <c>caspaxos</c> with these arguments, directly on the nodes.</summary>
     /// <exception cref="InvalidOperationException">The command has failed. The message contains its output.</exception>
-    public async Task RunCommandAsync(string arguments)
-    {
-        await using var command = StartCommand(arguments);
-        if (await command.WaitForExitAsync(TimeSpan.FromMinutes(10)) is not 0 and var exitCode)
-        {
-            throw new InvalidOperationException($"{arguments}: exit code {exitCode}: {command.ReadLog()}");
-        }
-    }
+    public Task RunCommandAsync(string arguments) => Commands.RunAsync(arguments);
 
     /// <summary>Starts <c>caspaxos</c> with these arguments.</summary>
-    public SiloProcess StartCommand(string arguments) => SiloProcess.Start(
-        new Dictionary<string, string>
-        {
-            ["CASPAXOS_SECRET"] = ClusterSecret,
-            ["CASPAXOS_TIMEOUT"] = "60", // Long, because the machine may be busy.
-        },
-        _scope.PathOf($"cluster-{Guid.NewGuid():n}.log"),
-        $"{arguments} --allow-shared-server {string.Join(' ', Nodes.Select(node => $"--direct {node}"))}",
-        program: Path.Combine(AppContext.BaseDirectory, "caspaxos-cli.dll"));
+    public SiloProcess StartCommand(string arguments) => Commands.Start(arguments);
 }
