@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Globalization;
 using System.Text;
 using CasPaxos.Acceptors;
 using CasPaxos.Changes;
@@ -106,7 +107,8 @@ internal sealed class OperationPage(VisitorRegisters registers)
         sole.Replied = (slot, attempt, reply) =>
         {
             var ((at, answered), (kind, text)) = (sent[(slot, attempt)], Describe(reply));
-            Add(kind, $"{text} ({(clock.Elapsed - at).TotalMilliseconds:0.00} ms)", $"Replica {slot}", Proposer);
+            var took = (clock.Elapsed - at).TotalMilliseconds.ToString("0.00", CultureInfo.InvariantCulture);
+            Add(kind, $"{text} ({took} ms)", $"Replica {slot}", Proposer);
             answered.TrySetResult();
         };
         Add("request", $"{(operation.Change.IsRead ? "read" : "put")} {key}", Caller, Proposer);
