@@ -1,5 +1,4 @@
 using CasPaxos.Grpc;
-using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Roots;
 using CasPaxos.Roots;
@@ -98,7 +97,7 @@ public sealed class LargeStateTests
             using var client = (await cluster.ConnectToEachAsync(0))[0];
             var grain = Bulk(client.Services.GetRequiredService<IGrainFactory>());
             using var nodes = await GrpcCluster.OpenAsync(
-                cluster.Nodes, new() { Security = new() { Secrets = static () => [TestNodes.ClusterSecret] } });
+                cluster.Nodes, new() { Security = new() { Secrets = static () => [InProcessCluster.Secret] } });
             var direct = new RegisterClient(
                 nodes.Configuration, nodes.Acceptors, options: new() { Timeout = TimeSpan.FromMinutes(1) });
             ended += (await direct.Parts.Collector.SweepAsync("", TimeSpan.Zero, default)).Cancelled;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using CasPaxos.Grpc;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.Hosting;
@@ -13,6 +14,9 @@ internal sealed class NodeCluster : IAsyncDisposable
 {
     /// <summary>In a network, all silos begin with this port.</summary>
     public const int SiloPort = 11111;
+
+    private const string ClusterSecret = "a secret of nodes that are only tests";
+    private const string ClientSecret = "a secret of clients that are only tests";
 
     private readonly SiloNetwork? _network;
     private readonly Dictionary<string, string> _settings;
@@ -66,7 +70,26 @@ internal sealed class NodeCluster : IAsyncDisposable
     public string DataOf(int node) => Path.Combine(_folder.FullName, $"node-{node}");
 
     /// <summary>Initialises the cluster as soon as all nodes run.</summary>
-    public Task InitializeAsync() => TestNodes.InitializeAsync(Nodes);
+    public async Task InitializeAsync()
+    {
+        var options = new PeerOptions
+        {
+            Security = new NodeSecurity { Secrets = () => [ClusterSecret] },
+            AllowSharedServer = true,
+        };
+        await Eventually.HoldsAsync(async () =>
+        {
+            try
+            {
+                await GrpcCluster.InitializeAsync(Nodes, options);
+                return true;
+            }
+            catch (GrpcClusterException failure) when (failure.Message.Contains("does not answer"))
+            {
+                return false; // A node is still starting.
+            }
+        });
+    }
 
     /// <summary>Starts silos, each with a new log.</summary>
     public void Start(params int[] silos)
@@ -109,7 +132,7 @@ internal sealed class NodeCluster : IAsyncDisposable
             options.Nodes.Add(Nodes[node].OriginalString);
         }
 
-        options.ClientSecrets.Add(SiloProcessCluster.ClientSecret);
+        options.ClientSecrets.Add(ClientSecret);
     }));
 
     /// <summary>Connects one client to each of these silos. Each client knows only its own silo.</summary>
@@ -149,17 +172,27 @@ internal sealed class NodeCluster : IAsyncDisposable
 
     private LoggedProcess MakeSilo(int number, int? port)
     {
+        const string section = "CasPaxos__Cluster__";
         var settings = new Dictionary<string, string>(_settings)
         {
             ["Name"] = $"silo-{number}",
             ["SiloAddress"] = $"{AddressOf(number)}",
             ["SiloPort"] = (port ?? FreePorts.Next()).ToString(CultureInfo.InvariantCulture),
             ["GatewayPort"] = _gateways[number].ToString(CultureInfo.InvariantCulture),
-            ["CasPaxos__Cluster__ClientSecrets__0"] = SiloProcessCluster.ClientSecret,
+            [$"{section}ClusterSecrets__0"] = ClusterSecret,
+            [$"{section}ClientSecrets__0"] = ClientSecret,
+            [$"{section}AllowAnyFileSystem"] = "true",
+            [$"{section}AllowSharedServer"] = "true",
         };
-        foreach (var (name, value) in TestNodes.SettingsOf(Nodes, number < Nodes.Count ? number : null, DataOf(number)))
+        for (var node = 0; node < Nodes.Count; node++)
         {
-            settings[name.Replace(":", "__", StringComparison.Ordinal)] = value;
+            settings[$"{section}Nodes__{node}"] = Nodes[node].OriginalString;
+        }
+
+        if (number < Nodes.Count)
+        {
+            settings[$"{section}Node"] = Nodes[number].OriginalString;
+            settings[$"{section}DataDirectory"] = DataOf(number);
         }
 
         return new LoggedProcess(
