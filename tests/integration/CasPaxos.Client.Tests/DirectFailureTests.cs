@@ -53,8 +53,8 @@ public sealed class DirectFailureTests(PostgresFixture postgres)
         var shown = await CliProcess.OnTerminalAsync(
             [.. command.Split(' '), "--allow-shared-server", "--direct", databases]);
 
-        Assert.Matches(@"(?i)\bslots?\b", piped.Text);
-        Assert.Matches(@"(?i)\breplicas?\b", shown.Text);
+        Assert.Matches("[Ss]lot|SLOT", piped.Text);
+        Assert.Matches("[Rr]eplica|REPLICA", shown.Text);
         Assert.DoesNotMatch(@"(?i)(?<![-:])\b(slot|team)s?\b", shown.Text);
     }
 
