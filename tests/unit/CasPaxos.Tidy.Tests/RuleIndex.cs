@@ -63,7 +63,8 @@ internal sealed partial class RuleIndex(IReadOnlyDictionary<string, string> sour
     [GeneratedRegex(@"^/// <summary>.*?</summary>", RegexOptions.Multiline | RegexOptions.Singleline)]
     private static partial Regex ClassSummary();
 
-    [GeneratedRegex(@"new( Mutant)?\(\s*""(?<name>[a-z]+(-[a-z]+)+)"",\s*(""(?<sentence>[^""]*)"")?")]
+    /// <summary>A call of the constructor, or of a factory, or the data of a theory.</summary>
+    [GeneratedRegex(@"\b(new|Mutant|Of\w*|InlineData)\(\s*""(?<name>[a-z]+(-[a-z]+)+)"",\s*(""(?<sentence>[^""]*)"")?")]
     private static partial Regex Mutant();
 
     [GeneratedRegex(@"""(?<name>[a-z]+(-[a-z]+)+)""")]
