@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Data.Common;
+using CasPaxos.AdoNet;
 using CasPaxos.Changes;
-using CasPaxos.Orleans.Direct.AdoNet;
 
 namespace CasPaxos.Client;
 

@@ -1,6 +1,7 @@
 using System.Data.Common;
-using CasPaxos.Orleans.Direct.AdoNet;
+using CasPaxos.AdoNet;
 using CasPaxos.Postgres;
+using CasPaxos.Registers.Databases;
 using Npgsql;
 
 namespace CasPaxos.Client;

@@ -1,4 +1,3 @@
-using System.Globalization;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Health;
 
@@ -27,9 +26,9 @@ internal static class StatusScreen
             StopRule.Describe(status.StopObstacle, hasNodes ? "node" : "replica"),
             .. Paragraph([.. down.Select(StatusCommand.DescribeForPeople), .. others]),
             .. Paragraph(Advise(down, lacksQuorum)),
-            .. TeamTable.Lines(status.Teams, status.Slots, forPeople: true),
+            .. TeamTable.Lines(status.Teams, status.Slots),
             .. Paragraph([.. ReplicaTable(status, hasNodes).Lines()]),
-            .. Paragraph(status.Silos.Count == 0 ? [] : [.. StatusCommand.SiloTable(status.Silos, "REPLICA").Lines()]),
+            .. Paragraph(status.Silos.Count == 0 ? [] : [.. StatusCommand.SiloTable(status.Silos).Lines()]),
             "",
             .. status.Silos.Any(static silo => silo.Address is null) ? [StatusCommand.OnlyForAdmins] : (string[])[],
             $"This is cluster {status.ClusterId}. --details adds epochs, acceptors, memory and certificates.",
@@ -66,8 +65,7 @@ internal static class StatusScreen
                     NodeTable.WholeAsOf(store), NodeTable.Lacking(store),
                 ]
                 : [.. ofNodes.Select(static _ => "-")];
-            var rows = slot.RowsEstimate is >= 0 and var count ? count.ToString(CultureInfo.InvariantCulture) : "-";
-            table.Add([$"{slot.Slot}", slot.Serves ? "yes" : "NO", rows, .. figures]);
+            table.Add([$"{slot.Slot}", slot.Serves ? "yes" : "NO", StatusCommand.RowsOf(slot), .. figures]);
         }
 
         return table;

@@ -1,4 +1,4 @@
-using CasPaxos.Orleans.Direct.AdoNet;
+using CasPaxos.AdoNet;
 using CasPaxos.Orleans.Migration;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Records;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Security.Cryptography;
-using CasPaxos.Orleans.Direct.AdoNet;
+using CasPaxos.AdoNet;
 using CasPaxos.Orleans.Migration;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers.Acceptors;

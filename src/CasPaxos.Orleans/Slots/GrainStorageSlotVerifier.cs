@@ -1,5 +1,5 @@
 using CasPaxos.Acceptors;
-using CasPaxos.Orleans.Direct.AdoNet;
+using CasPaxos.AdoNet;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
 using Orleans.Storage;
