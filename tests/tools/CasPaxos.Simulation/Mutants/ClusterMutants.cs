@@ -155,7 +155,7 @@ internal static class ClusterMutants
             "A register counts as rewritten although too few replicas have answered.",
             new Patch(Changes, "not RewriteResult.Rewritten:", "not RewriteResult.Rewritten when !mayLose:"))
         {
-            From = 635,
+            From = 767,
         },
         new(
             "refill-empties-intact-member",

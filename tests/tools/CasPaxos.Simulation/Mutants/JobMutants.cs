@@ -37,7 +37,8 @@ internal static class JobMutants
             "Backups",
             "restore-trusts-its-load",
             "A restore takes each register that it has offered for created, whatever the stores have answered.",
-            new Patch("client/PageLoad.cs", "load.IsCreated(row.Key, accepted)", "true")),
+            new Patch("client/PageLoad.cs", "load.IsCreated(row.Key, accepted)", "true"))
+            with { From = ClusterRun.FirstSeedOf("Backups") + 115 },
         Of(
             "CatchUp",
             "trimmed-journal-is-passed",

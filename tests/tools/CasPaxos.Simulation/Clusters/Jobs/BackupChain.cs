@@ -1,6 +1,5 @@
 using CasPaxos.Cuts;
 using CasPaxos.Increments;
-using CasPaxos.Partitions;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Cuts;
 

@@ -99,8 +99,7 @@ internal sealed class JobWorkloads
     /// <summary>One change of the nodes follows the other, and several processes work on each.</summary>
     public static (Cluster, IClusterActor[]) DrawChanges(ClientWorld world)
     {
-        var jobs = new JobWorkloads(
-            world, world.Random.Between(3, 5), hasNodes: true, isHarsh: true);
+        var jobs = new JobWorkloads(world, world.Random.Between(3, 5), hasNodes: true, isHarsh: true);
         return jobs.With(
         [
             .. jobs.DrawHarshFaults(), new Operators(jobs._cluster, count: 1) { AreBusy = true }, jobs.NewChangeJudge(),
@@ -112,8 +111,7 @@ internal sealed class JobWorkloads
     /// <summary>The first restore of a cluster, beside callers and changes of the members.</summary>
     public static (Cluster, IClusterActor[]) DrawLoads(ClientWorld world)
     {
-        var jobs = new JobWorkloads(
-            world, world.Random.Pick(3, 3, 4, 5), world.Random.Chance(0.5), isHarsh: true);
+        var jobs = new JobWorkloads(world, world.Random.Pick(3, 3, 4, 5), world.Random.Chance(0.5), isHarsh: true);
         return jobs.With(
         [
             .. jobs.DrawHarshFaults(), new FirstLoads(jobs._cluster, jobs._chosen, jobs._keys),

@@ -1,6 +1,5 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Partitions;
-using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Teams;
 
