@@ -283,6 +283,9 @@ internal static class Stories
         await story.SeenAsync("got CommitReadOnly a 2");
         await story.Grain('a').DeactivateAsync();
         await story.SeenAsync("did CommitReadOnly a 2");
+
+        // The two calls learn in any order that their time is over. A wrong abort must get its turn before the answer.
+        await Task.WhenAny(told, Task.Delay(TimeSpan.FromSeconds(2)));
         write.Open();
         await told;
     }
