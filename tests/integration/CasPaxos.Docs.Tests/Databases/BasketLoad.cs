@@ -43,9 +43,10 @@ internal sealed class BasketLoad : IAsyncDisposable
     }
 
     /// <summary>Requires that some baskets have each write that was acknowledged before a moment.</summary>
-    public void AssertKept(IReadOnlyDictionary<string, string> texts, DateTimeOffset moment) => Assert.Empty(
-        _acknowledged.Where(write => write.At < moment && !(texts.TryGetValue(write.Grain, out var text)
-            && int.Parse(text, CultureInfo.InvariantCulture) >= write.Number)));
+    public void AssertKept(IReadOnlyDictionary<string, string> texts, DateTimeOffset moment) => Assert.DoesNotContain(
+        _acknowledged.ToArray(),
+        write => write.At < moment && !(texts.TryGetValue(write.Grain, out var text)
+            && int.Parse(text, CultureInfo.InvariantCulture) >= write.Number));
 
     public async ValueTask DisposeAsync()
     {
