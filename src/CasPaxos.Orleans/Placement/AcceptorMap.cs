@@ -61,10 +61,11 @@ internal sealed class AcceptorMap(
 
     /// <summary>
     /// Returns the silo that does the background work of the cluster: that of the first acceptor, or another one if
-    /// there is none. Null if no silo is active.
+    /// there is none. Null if no silo is active. After a replacement, the silos get the new connection string one by
+    /// one. They must agree meanwhile, or each may choose another.
     /// </summary>
     public SiloAddress? FindCaretaker() =>
-        Place(new AcceptorAddress(0, 0), All, AcceptorPlacementPolicy.Preferred, Silos());
+        Place(new AcceptorAddress(0, 0), All, AcceptorPlacementPolicy.Preferred, Silos(labels.FindUpdatedSlot));
 
     /// <summary>Returns the able silo with the team's first slot; null if the team has none.</summary>
     public static SiloAddress? FindTeamCaretaker(
@@ -75,7 +76,9 @@ internal sealed class AcceptorMap(
         select silo.Address).FirstOrDefault();
 
     /// <summary>Returns the active silos that can host acceptors, with their labels.</summary>
-    public IReadOnlyList<LabelledSilo> Silos()
+    public IReadOnlyList<LabelledSilo> Silos() => Silos(labels.FindSlot);
+
+    private List<LabelledSilo> Silos(Func<string?, int?> findSlot)
     {
         var members = membership.CurrentSnapshot.Members;
         var silos = new List<LabelledSilo>(members.Count);
@@ -87,7 +90,7 @@ internal sealed class AcceptorMap(
                 && manifest.Grains.TryGetValue(SlotLabel.AcceptorType, out var grain)
                 && grain.Properties.Keys.Any(static key => key.StartsWith("caspaxos.", StringComparison.Ordinal)))
             {
-                silos.Add(new LabelledSilo(address, labels.FindSlot(SlotLabel.Read(grain))));
+                silos.Add(new LabelledSilo(address, findSlot(SlotLabel.Read(grain))));
             }
         }
 

@@ -56,23 +56,46 @@ internal sealed class SlotLabels(RegisterHost host, IOptions<CasPaxosOptions> op
 
     private volatile Known? _known;
 
-    /// <summary>Returns the slot; null for no label, or if no member of the newest configuration has it.</summary>
-    public int? FindSlot(string? label)
+    private Known Current
     {
-        var view = host.IsOpen ? host.View : null;
-        if (_known is not { } known || !ReferenceEquals(known.View, view))
+        get
         {
-            known = new Known(view, []);
-            foreach (var (slot, address) in (view is null ? _addresses.Value : AddressesOf(view)).Index())
-            {
-                _ = address is not null
-                    && known.Slots.TryAdd(SlotLabel.Of(address, Array.IndexOf(_addresses.Value, address)), slot);
-            }
+            var view = host.IsOpen ? host.View : null;
+            return _known is { } known && ReferenceEquals(known.View, view) ? known : _known = Find(view);
+        }
+    }
 
-            _known = known;
+    /// <summary>Returns the slot; null for no label, or if no member of the newest configuration has it.</summary>
+    public int? FindSlot(string? label) =>
+        label is not null && Current.Slots.TryGetValue(label, out var found) ? found : null;
+
+    /// <summary>Does the same, but as this silo will once its options name the databases that have joined.</summary>
+    public int? FindUpdatedSlot(string? label) =>
+        label is not null && Current.Successors.TryGetValue(label, out var found) ? found : FindSlot(label);
+
+    /// <summary>Pairs the labels of databases that have left with the members that the options lack.</summary>
+    /// <param name="named">The addresses in the options.</param>
+    /// <param name="members">The addresses of the members, by slot.</param>
+    internal static Dictionary<string, int> FindSuccessors(string[] named, string?[] members)
+    {
+        var left = named.Index().Where(one => !SlotAddresses.IsNode(one.Item) && !members.Contains(one.Item));
+        var joined = members.Index()
+            .Where(one => one.Item is { } address && !SlotAddresses.IsNode(address) && !named.Contains(address));
+        return left.Zip(joined).ToDictionary(
+            static pair => SlotLabel.Of(pair.First.Item, pair.First.Index), static pair => pair.Second.Index);
+    }
+
+    private Known Find(SlotView? view)
+    {
+        string?[] members = view is null ? _addresses.Value : [.. AddressesOf(view)];
+        var known = new Known(view, [], FindSuccessors(_addresses.Value, members));
+        foreach (var (slot, address) in members.Index())
+        {
+            _ = address is not null
+                && known.Slots.TryAdd(SlotLabel.Of(address, Array.IndexOf(_addresses.Value, address)), slot);
         }
 
-        return label is not null && known.Slots.TryGetValue(label, out var found) ? found : null;
+        return known;
     }
 
     /// <summary>If a store is replaced at its own address, the silo there belongs to the new one.</summary>
@@ -80,5 +103,5 @@ internal sealed class SlotLabels(RegisterHost host, IOptions<CasPaxosOptions> op
         view.Configuration.After.Contains(number)
         || view.Slots.Count(other => other?.Address == slot?.Address) == 1 ? slot?.Address : null);
 
-    private sealed record Known(SlotView? View, Dictionary<string, int> Slots);
+    private sealed record Known(SlotView? View, Dictionary<string, int> Slots, Dictionary<string, int> Successors);
 }

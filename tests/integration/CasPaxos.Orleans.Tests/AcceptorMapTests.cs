@@ -21,6 +21,17 @@ public sealed class AcceptorMapTests
         Assert.Null(AcceptorMap.FindTeamCaretaker(team, silos, silos[0].Address.Equals));
     }
 
+    [Fact]
+    public void A_database_that_has_joined_takes_the_label_of_the_one_that_the_options_still_name()
+    {
+        string[] members = [null, "db:b", "db:c", "db:d"];
+
+        Assert.Equal([new("0", 3)], SlotLabels.FindSuccessors(["db:a", "db:b", "db:c"], members));
+        Assert.Empty(SlotLabels.FindSuccessors(["db:d", "db:b", "db:c"], members));
+        Assert.Empty(SlotLabels.FindSuccessors(["db:b", "db:c"], members));
+        Assert.Empty(SlotLabels.FindSuccessors(["http://a", "db:b", "db:c"], members));
+    }
+
     [Theory]
     [InlineData(Preferred)]
     [InlineData(Strict)]
