@@ -72,22 +72,22 @@ internal static class Keeper
             return (CommandEnd.NotStarted, failure.NativeErrorCode);
         }
 
-        using var witness = new GroupWitness(group);
+        using var observer = new GroupObserver(group);
         _ = Linux.JoinGroup(0, 0);
         var (status, isAlone) = Follow(command, orders, deadline, signal =>
         {
-            if (!witness.Claim(signal) || Linux.GroupOf(command) != group)
+            if (!observer.Claim(signal) || Linux.GroupOf(command) != group)
             {
                 _ = Linux.Kill(command, signal);
             }
         });
-        witness.Dispose();
+        observer.Dispose();
         var areOver = status is not null && Descendants.TryOutlast(grace < Straggling ? grace : Straggling);
         Descendants.End(isAlone ? TimeSpan.Zero : grace); // What has killed the holder kills its command too.
         return (status & 0x7F) switch
         {
             null => (CommandEnd.Expired, 0),
-            Linux.SigInt when witness.HasSeen(Linux.SigInt) => (CommandEnd.Interrupted, ExitCodes.Interrupted),
+            Linux.SigInt when observer.HasSeen(Linux.SigInt) => (CommandEnd.Interrupted, ExitCodes.Interrupted),
             { } signal => (
                 areOver ? CommandEnd.Exited : CommandEnd.LeftOthers,
                 signal == 0 ? (status!.Value >> 8) & 0xFF : 128 + signal),

@@ -16,7 +16,7 @@ internal sealed partial class SiloTls : ICertificateSource
 {
     private const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";
 
-    private readonly Pace _refusals = new(TimeProvider.System);
+    private readonly LogThrottle _refusals = new(TimeProvider.System);
     private readonly TlsFiles _files;
     private readonly TlsSettings _settings;
 

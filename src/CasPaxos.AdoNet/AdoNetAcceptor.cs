@@ -156,7 +156,7 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
         }
     }
 
-    /// <remarks>It needs no admission: servers that start together must answer each other before they serve.</remarks>
+    /// <remarks>It needs no clearance: servers that start together must answer each other before they serve.</remarks>
     public Task<IReadOnlyList<OpeningMark>> HearAsync(
         Guid other, OpeningMark? mark, CancellationToken cancellationToken) =>
         _pool.UseAsync<IReadOnlyList<OpeningMark>>(

@@ -63,7 +63,7 @@ public sealed class Coordinator : IRegisterLock, IAsyncDisposable, IDisposable
     public async IAsyncEnumerable<WatchEvent.Changed> WatchAsync(
         RegisterKey key, Position? after = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        using var admission = Hub.Admit();
+        using var reservation = Hub.Admit();
         while (true)
         {
             cancellationToken.ThrowIfCancellationRequested();
@@ -104,8 +104,8 @@ public sealed class Coordinator : IRegisterLock, IAsyncDisposable, IDisposable
         LockOptions? options = null,
         CancellationToken cancellationToken = default)
     {
-        var place = new LocalQueue.Place(options ?? new LockOptions(), sharesSession: true, Hub.Process.Time);
-        return new Acquisition(_locks, name, place, NewClaim).RunAsync(wait, cancellationToken);
+        var waiter = new LocalQueue.Waiter(options ?? new LockOptions(), sharesSession: true, Hub.Process.Time);
+        return new Acquisition(_locks, name, waiter, NewClaim).RunAsync(wait, cancellationToken);
     }
 
     /// <summary>

@@ -1,7 +1,7 @@
 namespace CasPaxos.Orleans;
 
 /// <summary>Status of one acceptor grain.</summary>
-/// <param name="Shard">The shard that it serves.</param>
+/// <param name="Shard">The stripe of the keys that it serves.</param>
 /// <param name="Silo">
 /// The silo that it answered from. If it did not answer, the silo where it would be placed. Null if there is none, or
 /// if the caller may not see it.

@@ -12,7 +12,7 @@ namespace CasPaxos.Orleans;
 /// The greatest version of a deleted register that it has ever erased; null if not known.
 /// </param>
 /// <param name="RowsEstimate">Approximate number of its registers; null if not known.</param>
-/// <param name="Acceptors">Its acceptor grains, by shard.</param>
+/// <param name="Acceptors">Its acceptor grains, by stripe.</param>
 [GenerateSerializer, Immutable, Alias("caspaxos.SlotStatusInfo")]
 [method: JsonConstructor]
 public sealed partial record SlotStatusInfo(

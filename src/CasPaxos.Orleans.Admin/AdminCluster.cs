@@ -34,7 +34,7 @@ internal sealed record AdminCluster(
     public static AdminCluster Of(OpenedCluster cluster, ChangeCatalog? catalog, RegisterClientOptions? options) => new(
         new RegisterClient(
             cluster.Configuration,
-            shards: 1,
+            stripes: 1,
             (configuration, _) => [.. cluster.Open(configuration).Select(static slot => slot?.Acceptor)],
             static _ => 0,
             catalog,

@@ -171,7 +171,7 @@ internal sealed partial class SiloNode
         // It asks the stores themselves, because no grain can be called yet.
         var registers = new RegisterClient(
             host.View.Configuration,
-            shards: 1,
+            stripes: 1,
             (members, _) => [.. host.Use(members).Select(static slot => slot?.Acceptor)],
             static _ => 0,
             options: new() { HostEnvironment = host.HostEnvironment });

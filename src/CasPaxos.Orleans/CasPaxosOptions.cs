@@ -9,7 +9,7 @@ namespace CasPaxos.Orleans;
 /// <summary>Settings of a silo's register service; section <c>CasPaxos</c>.</summary>
 public sealed class CasPaxosOptions
 {
-    /// <summary>The most shards of a slot.</summary>
+    /// <summary>The most stripes of a replica.</summary>
     public const int ShardsMax = 64;
 
     internal const int GatewayConnectionsDefault = 10_000;

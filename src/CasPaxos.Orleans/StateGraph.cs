@@ -27,7 +27,7 @@ internal sealed class StateGraph
     public static IReadOnlyCollection<Type> TypesOf(object state)
     {
         var graph = new StateGraph { _depthMax = SerializedDepthMax };
-        graph.Compare(state, state, Place.Of(state));
+        graph.Compare(state, state, Site.Of(state));
         return graph._types;
     }
 
@@ -36,7 +36,7 @@ internal sealed class StateGraph
     public static IReadOnlyCollection<object> ObjectsOf(object state)
     {
         var graph = new StateGraph { _collects = true };
-        graph.Compare(state, state, Place.Of(state));
+        graph.Compare(state, state, Site.Of(state));
         return graph._seen.Keys;
     }
 
@@ -57,7 +57,7 @@ internal sealed class StateGraph
     /// </summary>
     /// <returns>The field with the first difference, or else the type of the state; null if there is none.</returns>
     public static MemberInfo? FindOtherValue(Predicate<FieldInfo> skipped, object state, object? copy) =>
-        new StateGraph { _skips = skipped, _onlyValues = true }.Compare(state, copy, Place.Of(state));
+        new StateGraph { _skips = skipped, _onlyValues = true }.Compare(state, copy, Site.Of(state));
 
     /// <exception cref="InvalidDataException">They differ. The message names the field.</exception>
     public static void RequireEqual(object state, object? copy, ObjectFields? ignored = null)
@@ -74,7 +74,7 @@ internal sealed class StateGraph
         var graph = new StateGraph { _collects = true };
         try
         {
-            return graph.Compare(left, right, Place.Of(left)) is null ? graph._ignored : new();
+            return graph.Compare(left, right, Site.Of(left)) is null ? graph._ignored : new();
         }
         catch (InvalidDataException)
         {
@@ -82,34 +82,34 @@ internal sealed class StateGraph
         }
     }
 
-    private string? Describe(object state, object? copy) => Compare(state, copy, Place.Of(state)) is { } member
+    private string? Describe(object state, object? copy) => Compare(state, copy, Site.Of(state)) is { } member
         ? $"{NameOf(member)} is different after serialization."
         : null;
 
     /// <returns>The field or type with the first difference; null if there is none.</returns>
-    private MemberInfo? Compare(object? left, object? right, Place place)
+    private MemberInfo? Compare(object? left, object? right, Site site)
     {
         if (left is null or string or GrainReference || right is null || left.GetType().IsPrimitive)
         {
-            return Equals(left, right) || (_onlyValues && AreAlike(left, right)) ? null : place.Member;
+            return Equals(left, right) || (_onlyValues && AreAlike(left, right)) ? null : site.Member;
         }
 
-        if (place.Depth > _depthMax || !RuntimeHelpers.TryEnsureSufficientExecutionStack())
+        if (site.Depth > _depthMax || !RuntimeHelpers.TryEnsureSufficientExecutionStack())
         {
             throw new InvalidDataException(
-                $"At {NameOf(place.Member)}, objects are nested deeper than {place.Depth - 1}.");
+                $"At {NameOf(site.Member)}, objects are nested deeper than {site.Depth - 1}.");
         }
 
         var (layout, other) = (StateLayout.Of(left.GetType()), StateLayout.Of(right.GetType()));
-        if (!layout.MayBecome(other, place.Declared))
+        if (!layout.MayBecome(other, site.Declared))
         {
-            return place.Member;
+            return site.Member;
         }
 
         _types.UnionWith(layout.OwnTypes);
         if (layout.AreEqualValues(left, right) is { } areEqual)
         {
-            return areEqual ? null : place.Member;
+            return areEqual ? null : site.Member;
         }
 
         if (left is not (ValueType or Array { Length: 0 }) && !_seen.TryAdd(left, right))
@@ -122,16 +122,16 @@ internal sealed class StateGraph
             // A change of an object that occurs twice shows in both places, so the copy must have one object too.
             if (!layout.IsImmutable && !_onlyValues)
             {
-                return place.Member;
+                return site.Member;
             }
 
             _seen[left] = right;
         }
 
-        return CompareFields(left, right, layout, place) ?? CompareItems(left, right, layout, other, place);
+        return CompareFields(left, right, layout, site) ?? CompareItems(left, right, layout, other, site);
     }
 
-    private MemberInfo? CompareFields(object left, object right, StateLayout layout, Place place)
+    private MemberInfo? CompareFields(object left, object right, StateLayout layout, Site site)
     {
         foreach (var field in layout.Fields)
         {
@@ -141,7 +141,7 @@ internal sealed class StateGraph
             }
 
             var (isOwn, value) = (!StateLayout.IsLibrary(field.DeclaringType!), field.GetValue(left));
-            var inner = new Place(isOwn ? field : place.Member, field.FieldType, place.Depth + 1);
+            var inner = new Site(isOwn ? field : site.Member, field.FieldType, site.Depth + 1);
             if (_ignored.Excuses(left, field, value) || Compare(value, field.GetValue(right), inner) is not { } member)
             {
                 continue;
@@ -158,40 +158,40 @@ internal sealed class StateGraph
         return null;
     }
 
-    private MemberInfo? CompareItems(object left, object right, StateLayout layout, StateLayout other, Place place)
+    private MemberInfo? CompareItems(object left, object right, StateLayout layout, StateLayout other, Site site)
     {
         if (layout.ItemType is not { } itemType)
         {
             return null;
         }
 
-        var inner = new Place(place.Member, itemType, place.Depth + 1);
+        var inner = new Site(site.Member, itemType, site.Depth + 1);
         if (!_onlyValues && Compare(layout.ComparerOf(left), other.ComparerOf(right), inner) is not null)
         {
-            return place.Member;
+            return site.Member;
         }
 
         var (items, others) = (layout.ItemsOf(left), other.ItemsOf(right));
         return (items, others) switch
         {
-            (null, _) or (_, null) => items == others ? null : place.Member,
-            (byte[] bytes, byte[] copied) => bytes.AsSpan().SequenceEqual(copied) ? null : place.Member,
+            (null, _) or (_, null) => items == others ? null : site.Member,
+            (byte[] bytes, byte[] copied) => bytes.AsSpan().SequenceEqual(copied) ? null : site.Member,
             _ => CompareInOrder(items, others, inner),
         };
     }
 
-    private MemberInfo? CompareInOrder(IEnumerable left, IEnumerable right, Place place)
+    private MemberInfo? CompareInOrder(IEnumerable left, IEnumerable right, Site site)
     {
         using var others = right.Cast<object?>().GetEnumerator();
         foreach (var item in left)
         {
-            if ((others.MoveNext() ? Compare(item, others.Current, place) : place.Member) is { } member)
+            if ((others.MoveNext() ? Compare(item, others.Current, site) : site.Member) is { } member)
             {
                 return member;
             }
         }
 
-        return others.MoveNext() ? place.Member : null;
+        return others.MoveNext() ? site.Member : null;
     }
 
     private static bool AreAlike(object? left, object? right) => (left, right) switch
@@ -203,17 +203,17 @@ internal sealed class StateGraph
         _ => false,
     };
 
-    private static string NameOf(MemberInfo place) => place is FieldInfo
-        ? $"{place.DeclaringType!.Name}.{place.Name.TrimStart('<').Split('>')[0]}"
-        : place.Name;
+    private static string NameOf(MemberInfo site) => site is FieldInfo
+        ? $"{site.DeclaringType!.Name}.{site.Name.TrimStart('<').Split('>')[0]}"
+        : site.Name;
 
     /// <summary>Where a value is.</summary>
     /// <param name="Member">The application's innermost field around it, or else the type of the state.</param>
     /// <param name="Declared">The type as which the application sees it.</param>
     /// <param name="Depth">The number of objects around it.</param>
-    private readonly record struct Place(MemberInfo Member, Type Declared, int Depth)
+    private readonly record struct Site(MemberInfo Member, Type Declared, int Depth)
     {
-        public static Place Of(object state) => new(state.GetType(), state.GetType(), Depth: 0);
+        public static Site Of(object state) => new(state.GetType(), state.GetType(), Depth: 0);
     }
 }
 

@@ -7,7 +7,7 @@ namespace CasPaxos.Postgres;
 
 /// <summary>
 /// Reads and stores what a slot's database remembers of the other slots. It has a connection of its own, which needs no
-/// admission: servers that start together must answer each other before any of them may serve.
+/// clearance: servers that start together must answer each other before any of them may serve.
 /// </summary>
 internal sealed class PostgresWitness(
     string place, SlotDatabase database, Guid incarnation, PostgresAcceptorOptions options)

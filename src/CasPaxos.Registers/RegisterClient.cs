@@ -33,7 +33,7 @@ public sealed partial class RegisterClient : IRegisterClient, IHasParts, IHasEnv
 
     private readonly ProposerHosts _hosts;
     private readonly ConfigurationSource _configurations;
-    private readonly Func<RegisterKey, int> _shardOf;
+    private readonly Func<RegisterKey, int> _stripeOf;
     private readonly ChangeCatalog _catalog;
     private readonly RegisterClientOptions _options;
     private readonly TimeProvider _time;
@@ -62,24 +62,24 @@ public sealed partial class RegisterClient : IRegisterClient, IHasParts, IHasEnv
     }
 
     /// <summary>
-    /// Makes a client for slots that are divided into shards by key. Each shard of a slot has its own queue, so that a
-    /// shard that does not answer delays no register of another one.
+    /// Makes a client for slots that are divided into stripes by key. Each stripe of a slot has its own queue, so that
+    /// a stripe that does not answer delays no register of another one.
     /// </summary>
     /// <param name="configuration">The configuration with which the client begins.</param>
-    /// <param name="shards">The number of shards.</param>
+    /// <param name="stripes">The number of stripes.</param>
     /// <param name="connect">
-    /// Returns the acceptors of a configuration for one shard, by the numbers of the slots; null for a number that no
+    /// Returns the acceptors of a configuration for one stripe, by the numbers of the slots; null for a number that no
     /// slot has. Any acceptor of a slot can scan the whole slot.
     /// </param>
-    /// <param name="shardOf">Returns the shard of a register.</param>
+    /// <param name="stripeOf">Returns the stripe of a register.</param>
     /// <param name="catalog">The limits and custom changes; null for the built-in ones.</param>
     /// <param name="options">Limits; null for the defaults.</param>
     /// <param name="time">The clock; null for the system clock.</param>
     internal RegisterClient(
         Configuration configuration,
-        int shards,
+        int stripes,
         Func<Configuration, int, IReadOnlyList<IAcceptor?>> connect,
-        Func<RegisterKey, int> shardOf,
+        Func<RegisterKey, int> stripeOf,
         ChangeCatalog? catalog = null,
         RegisterClientOptions? options = null,
         TimeProvider? time = null)
@@ -93,11 +93,11 @@ public sealed partial class RegisterClient : IRegisterClient, IHasParts, IHasEnv
         (RunningTime, Memory) = (CasPaxos.RunningTime.Of(_time), new CallMemory(this));
         Counter = new OperationCounter(_time);
         Background = new BackgroundBudget(
-            _time, () => Configurations.Shards[0].Queues.Max(static queue => IDiskAcceptor.DebtOf(queue.Acceptor)));
+            _time, () => Configurations.Stripes[0].Queues.Max(static queue => IDiskAcceptor.DebtOf(queue.Acceptor)));
         (Lister, Slots, Sweeper) = (new Lister(this), new SlotAccess(this), new Sweeper(this));
         _hosts = new ProposerHosts(NewHost, _options, _time);
-        _shardOf = shardOf;
-        _configurations = new ConfigurationSource(configuration, shards, connect, _options, RunningTime);
+        _stripeOf = stripeOf;
+        _configurations = new ConfigurationSource(configuration, stripes, connect, _options, RunningTime);
         Parts = new PartStore(this, new PartRegisters(this)) { InlineBytesMax = () => _catalog.PayloadBytesMax };
     }
 
@@ -363,7 +363,7 @@ public sealed partial class RegisterClient : IRegisterClient, IHasParts, IHasEnv
     private ProposerHost NewHost(RegisterKey key) => new(
         key,
         configuration => NewProposer(key, configuration),
-        ShardOf(key),
+        StripeOf(key),
         _hosts,
         _configurations,
         RunningTime);
@@ -380,7 +380,7 @@ public sealed partial class RegisterClient : IRegisterClient, IHasParts, IHasEnv
     /// <summary>An application's limit for its values must not stop the cluster from describing itself.</summary>
     private ChangeCatalog CatalogOf(RegisterKey key) => SystemKeys.Contains(key) ? SystemCatalog : _catalog;
 
-    internal Shard ShardOf(RegisterKey key) => _configurations.Shards[_shardOf(key)];
+    internal Stripe StripeOf(RegisterKey key) => _configurations.Stripes[_stripeOf(key)];
 
     /// <summary>The counter at which a new proposer starts: above all earlier ones, if the clocks are right.</summary>
     internal long Microseconds() => Ballot.CounterAt(_time.GetUtcNow());

@@ -46,7 +46,7 @@ internal sealed class SlotAccess(RegisterClient client)
     public SoleOperation NewSoleOperation(RegisterKey key)
     {
         SystemKeys.Refuse(key);
-        return new(key, client.NewProposer(key, client.Configuration), client.ShardOf(key), client.RunningTime);
+        return new(key, client.NewProposer(key, client.Configuration), client.StripeOf(key), client.RunningTime);
     }
 
     /// <summary>Sends one request to one slot. A failure is a reply too.</summary>
@@ -54,7 +54,7 @@ internal sealed class SlotAccess(RegisterClient client)
         RegisterKey key, Configuration configuration, int slot, AcceptorRequest request)
     {
         var reply = new AwaitedReply();
-        client.ShardOf(key).Send(key, new Effect.Send(slot, Attempt: 0, request, configuration), reply);
+        client.StripeOf(key).Send(key, new Effect.Send(slot, Attempt: 0, request, configuration), reply);
         return reply.Task;
     }
 
@@ -97,7 +97,7 @@ internal sealed class SlotAccess(RegisterClient client)
 
     private async Task<RewriteResult> RunAsync(RegisterKey key, Rewriter rewriter, CancellationToken stop)
     {
-        using var host = new TaskHost(key, rewriter, client.ShardOf(key), client.RunningTime);
+        using var host = new TaskHost(key, rewriter, client.StripeOf(key), client.RunningTime);
         return ((Effect.Rewrite)await host.RunAsync().WaitAsync(stop)).Result;
     }
 

@@ -24,7 +24,7 @@ public sealed class SqliteAcceptor
     private readonly StoreIdentity _who;
     private readonly SharedStore _shared;
     private readonly SlotMarks _marks;
-    private readonly SemaphoreSlim _admission = new(1);
+    private readonly SemaphoreSlim _clearance = new(1);
     private volatile Store? _served;
     private int _disposed;
 
@@ -338,12 +338,12 @@ public sealed class SqliteAcceptor
     private async Task<Store> AdmitAsync()
     {
         // A copy may wait for days while the cluster serves. Requests must not queue for a member that is silent.
-        if (_admission.CurrentCount == 0 && _marks.WhyCopyWaits is { } waits)
+        if (_clearance.CurrentCount == 0 && _marks.WhyCopyWaits is { } waits)
         {
             throw new StoreException(waits);
         }
 
-        await _admission.WaitAsync();
+        await _clearance.WaitAsync();
         try
         {
             var store = await _shared.OpenAsync();
@@ -360,7 +360,7 @@ public sealed class SqliteAcceptor
         }
         finally
         {
-            _admission.Release();
+            _clearance.Release();
         }
     }
 }

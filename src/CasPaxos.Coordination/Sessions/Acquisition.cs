@@ -8,9 +8,9 @@ namespace CasPaxos.Coordination.Sessions;
 /// </summary>
 /// <param name="context">The locks of the coordinator.</param>
 /// <param name="name">The lock.</param>
-/// <param name="place">How the caller wants it.</param>
+/// <param name="waiter">How the caller wants it.</param>
 /// <param name="newClaim">Returns the claim for an attempt.</param>
-internal sealed class Acquisition(LockContext context, string name, LocalQueue.Place place, Func<Claim> newClaim)
+internal sealed class Acquisition(LockContext context, string name, LocalQueue.Waiter waiter, Func<Claim> newClaim)
 {
     /// <summary>Attempts after the wait. One is not enough, since it may find and remove dead holders.</summary>
     private const int LateAttemptsMax = 8;
@@ -32,12 +32,12 @@ internal sealed class Acquisition(LockContext context, string name, LocalQueue.P
     /// <returns>Null if others had the lock until the wait was over.</returns>
     public async Task<LockHandle?> RunAsync(TimeSpan wait, CancellationToken stop)
     {
-        place.Options.Validate();
+        waiter.Options.Validate();
         var isEndless = wait == Timeout.InfiniteTimeSpan || wait > TimeSpan.MaxValue / 2;
         ArgumentOutOfRangeException.ThrowIfLessThan(isEndless ? default : wait, TimeSpan.Zero, nameof(wait));
         ThrowIfEnded(stop);
         _deadline = isEndless ? TimeSpan.MaxValue : _began + wait;
-        _queue = context.Enter(name, place, waits: wait != TimeSpan.Zero);
+        _queue = context.Enter(name, waiter, waits: wait != TimeSpan.Zero);
         var end = CancellationTokenSource.CreateLinkedTokenSource(stop, context.Closed);
         var work = _process.Run(() => WorkAsync(end.Token));
         await WaitAsync(hasLimit: !isEndless && wait > TimeSpan.Zero, end.Token);
@@ -111,8 +111,8 @@ internal sealed class Acquisition(LockContext context, string name, LocalQueue.P
         var handle = default(LockHandle);
         try
         {
-            var passed = await _queue.WaitAsync(place, _deadline, stop);
-            if (place is { Node: not null, IsAdmitted: false } && _queue.IsBusy)
+            var passed = await _queue.WaitAsync(waiter, _deadline, stop);
+            if (waiter is { Node: not null, IsAdmitted: false } && _queue.IsBusy)
             {
                 stop.ThrowIfCancellationRequested();
                 return null; // Earlier callers of this process still wait, so the register has nothing to add.
@@ -122,7 +122,7 @@ internal sealed class Acquisition(LockContext context, string name, LocalQueue.P
         }
         finally
         {
-            _queue.Exit(place, handle);
+            _queue.Exit(waiter, handle);
             _ended.Raise();
         }
     }
@@ -173,13 +173,13 @@ internal sealed class Acquisition(LockContext context, string name, LocalQueue.P
             var (version, wait) = (attempt!.GrantedAtOnce, new GrantWait(context, _queue, attempt, _deadline));
             if (version is null)
             {
-                _queue.Block(place);
+                _queue.Block(waiter);
                 version = await wait.RunAsync(stop);
             }
 
             stop.ThrowIfCancellationRequested();
             handle = version is { } granted && attempt.Claim.IsValid
-                ? new LockHandle(_process, name, _queue, attempt, place.IsExclusive ? granted : null)
+                ? new LockHandle(_process, name, _queue, attempt, waiter.IsExclusive ? granted : null)
                 : null;
             return (handle, wait.IsBusy);
         }
@@ -190,7 +190,7 @@ internal sealed class Acquisition(LockContext context, string name, LocalQueue.P
 
         async Task<RefusalReason?> JoinAsync()
         {
-            attempt = new Attempt(context, _key, newClaim(), place.Options);
+            attempt = new Attempt(context, _key, newClaim(), waiter.Options);
             if (await attempt.Claim.Session.OpenAsync(stop))
             {
                 NoteAnswer();

@@ -43,7 +43,7 @@ internal sealed class Attempt(LockContext context, RegisterKey key, Claim claim,
 
     /// <summary>Releases the lock. If possible, the same write adds the entry of a successor. Does not throw.</summary>
     /// <returns>False if the lock had been lost.</returns>
-    public async Task<bool> ReleaseAsync(LocalQueue.Place? successor)
+    public async Task<bool> ReleaseAsync(LocalQueue.Waiter? successor)
     {
         var wasHeld = claim.IsValid;
         var next = successor is not null && wasHeld && claim.Session.TryClaim() is { } fresh

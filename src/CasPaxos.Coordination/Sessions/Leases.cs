@@ -27,8 +27,8 @@ internal sealed class Leases(LockContext context, TimeSpan waitingDuration, Func
         var (session, isGranted, endsAt) = (default(Session), false, TimeSpan.Zero);
         try
         {
-            var place = new LocalQueue.Place(options, sharesSession: false, _process.Time);
-            if (await new Acquisition(context, name, place, NewClaim).RunAsync(wait, stop) is not { } handle)
+            var waiter = new LocalQueue.Waiter(options, sharesSession: false, _process.Time);
+            if (await new Acquisition(context, name, waiter, NewClaim).RunAsync(wait, stop) is not { } handle)
             {
                 return null;
             }

@@ -15,12 +15,12 @@ internal sealed class LocalQueue(Lock gate, ProcessContext process, Action forge
     /// <summary>How long a successor waits for the release that would carry its entry.</summary>
     private static readonly TimeSpan Linger = TimeSpan.FromMilliseconds(10);
 
-    private readonly LinkedList<Place> _waiting = [];
+    private readonly LinkedList<Waiter> _waiting = [];
     private int _callers;
     private int _admitted;
     private int _window = 1; // So many may join at a time. It widens while sharers get the lock at once.
     private LockHandle? _holder; // The latest one.
-    private Place? _successor;
+    private Waiter? _successor;
     private TimeSpan _grantedAt;
     private volatile bool _isBusy;
 
@@ -44,65 +44,65 @@ internal sealed class LocalQueue(Lock gate, ProcessContext process, Action forge
     }
 
     /// <summary>Adds a caller, which must call <see cref="Exit"/>. One that does not wait takes no turn.</summary>
-    public void Enter(Place place, bool waits)
+    public void Enter(Waiter waiter, bool waits)
     {
         lock (gate)
         {
             _callers++;
-            place.Node = waits ? _waiting.AddLast(place) : null;
+            waiter.Node = waits ? _waiting.AddLast(waiter) : null;
             Admit();
         }
     }
 
     /// <summary>Waits for the turn of a caller, its deadline or its token. Does not throw.</summary>
     /// <returns>The entry that a release has made for the caller; null if there is none.</returns>
-    public async Task<Attempt?> WaitAsync(Place place, TimeSpan deadline, CancellationToken stop)
+    public async Task<Attempt?> WaitAsync(Waiter waiter, TimeSpan deadline, CancellationToken stop)
     {
         for (var until = deadline; ;)
         {
             long seen;
             lock (gate)
             {
-                seen = place.Changed.Count;
-                until = _successor == place ? TimeSpans.Min(until, process.Now + Linger) : until;
-                if ((place.Node?.List is null && _successor != place)
+                seen = waiter.Changed.Count;
+                until = _successor == waiter ? TimeSpans.Min(until, process.Now + Linger) : until;
+                if ((waiter.Node?.List is null && _successor != waiter)
                     || process.Now >= until || stop.IsCancellationRequested)
                 {
-                    place.Node?.List?.Remove(place.Node);
-                    _successor = _successor == place ? null : _successor;
+                    waiter.Node?.List?.Remove(waiter.Node);
+                    _successor = _successor == waiter ? null : _successor;
                     break;
                 }
             }
 
-            await place.Changed.WaitAsync(seen, until - process.Now, stop);
+            await waiter.Changed.WaitAsync(seen, until - process.Now, stop);
         }
 
-        return place.Passed is { } passed ? await passed.Task : null;
+        return waiter.Passed is { } passed ? await passed.Task : null;
     }
 
     /// <summary>Notes that the entry of a caller waits in the register.</summary>
-    public void Block(Place place)
+    public void Block(Waiter waiter)
     {
         lock (gate)
         {
-            (place.HasWaited, _isBusy, _window) = (true, true, 1);
+            (waiter.HasWaited, _isBusy, _window) = (true, true, 1);
         }
     }
 
     /// <summary>Removes a caller, and admits the next ones.</summary>
-    /// <param name="place">The caller.</param>
+    /// <param name="waiter">The caller.</param>
     /// <param name="handle">Its lock; null if it has got none.</param>
-    public void Exit(Place place, LockHandle? handle)
+    public void Exit(Waiter waiter, LockHandle? handle)
     {
         lock (gate)
         {
             _callers--;
-            _admitted -= place.IsAdmitted ? 1 : 0;
+            _admitted -= waiter.IsAdmitted ? 1 : 0;
             if (handle is not null)
             {
                 (_isBusy, _grantedAt) = (_isBusy || handle.IsExclusive, process.Now);
-                _window = place.HasWaited ? 1 : Math.Min(_window + 1, Math.Min(WindowMax, place.Options.HoldersMax));
-                _holder = place.SharesSession ? handle : _holder;
+                _window = waiter.HasWaited ? 1 : Math.Min(_window + 1, Math.Min(WindowMax, waiter.Options.HoldersMax));
+                _holder = waiter.SharesSession ? handle : _holder;
             }
 
             _isBusy &= _callers > 0 || _holder is { IsExclusive: true };
@@ -114,8 +114,8 @@ internal sealed class LocalQueue(Lock gate, ProcessContext process, Action forge
     }
 
     /// <summary>Removes a holder.</summary>
-    /// <returns>Its successor, for which the caller must set <see cref="Place.Passed"/>; null for none.</returns>
-    public Place? Release(LockHandle handle)
+    /// <returns>Its successor, for which the caller must set <see cref="Waiter.Passed"/>; null for none.</returns>
+    public Waiter? Release(LockHandle handle)
     {
         lock (gate)
         {
@@ -160,7 +160,7 @@ internal sealed class LocalQueue(Lock gate, ProcessContext process, Action forge
     /// <param name="options">How it wants the lock.</param>
     /// <param name="sharesSession">False for a lease, which needs a session of its own.</param>
     /// <param name="time">The clock.</param>
-    internal sealed class Place(LockOptions options, bool sharesSession, TimeProvider time)
+    internal sealed class Waiter(LockOptions options, bool sharesSession, TimeProvider time)
     {
         public LockOptions Options => options;
 
@@ -170,7 +170,7 @@ internal sealed class LocalQueue(Lock gate, ProcessContext process, Action forge
 
         public Signal Changed { get; } = new(time);
 
-        public LinkedListNode<Place>? Node { get; set; }
+        public LinkedListNode<Waiter>? Node { get; set; }
 
         public bool IsAdmitted { get; set; }
 

@@ -28,7 +28,7 @@ internal sealed class LockContext(WatchHub hub)
     public void Close() => _closed.Cancel();
 
     /// <inheritdoc cref="LocalQueue.Enter"/>
-    public LocalQueue Enter(string name, LocalQueue.Place place, bool waits)
+    public LocalQueue Enter(string name, LocalQueue.Waiter waiter, bool waits)
     {
         lock (_gate)
         {
@@ -37,7 +37,7 @@ internal sealed class LockContext(WatchHub hub)
                 _queues[name] = queue = new LocalQueue(_gate, Process, forget: () => _queues.Remove(name));
             }
 
-            queue.Enter(place, waits);
+            queue.Enter(waiter, waits);
             return queue;
         }
     }

@@ -19,7 +19,7 @@ internal sealed class PrefixWatch(WatchHub hub, string prefix)
 
     public async IAsyncEnumerable<WatchEvent> RunAsync([EnumeratorCancellation] CancellationToken stop)
     {
-        using var admission = hub.Admit();
+        using var reservation = hub.Admit();
         using var follower = hub.Follow(prefix);
         var (cursor, due, isSynced) = (default(Cursor), TimeSpan.Zero, false);
         while (true)

@@ -7,7 +7,7 @@ internal delegate Task<ItemPage<Notice>?> NoticePoll(
 /// <summary>One subscription at each acceptor, for all watches of a silo. Safe for concurrent use.</summary>
 /// <param name="process">The silo.</param>
 /// <param name="findConfiguration">Returns the newest configuration; null while the silo starts.</param>
-/// <param name="connect">Returns the acceptors of a slot, one for each shard.</param>
+/// <param name="connect">Returns the acceptors of a slot, one for each stripe.</param>
 #pragma warning disable CA1001 // The source has no timer, so it needs no disposal.
 internal sealed class Subscriptions(
     ProcessContext process,

@@ -50,16 +50,16 @@ internal sealed class WatchHub : IDisposable
 
     /// <summary>Counts a watch until the result is disposed.</summary>
     /// <exception cref="WatchLimitException">There are too many.</exception>
-    public Admission Admit()
+    public Reservation Admit()
     {
-        var admission = new Admission(this);
+        var reservation = new Reservation(this);
         if (Interlocked.Increment(ref _watches) > _watchesMax)
         {
-            admission.Dispose();
+            reservation.Dispose();
             throw new WatchLimitException($"This process has {_watchesMax} watches. End some, or raise WatchesMax.");
         }
 
-        return admission;
+        return reservation;
     }
 
     /// <summary>Takes an answer of an acceptor.</summary>
@@ -189,7 +189,7 @@ internal sealed class WatchHub : IDisposable
     }
 
     /// <summary>The room of one watch.</summary>
-    internal readonly struct Admission(WatchHub hub) : IDisposable
+    internal readonly struct Reservation(WatchHub hub) : IDisposable
     {
         public void Dispose() => Interlocked.Decrement(ref hub._watches);
     }

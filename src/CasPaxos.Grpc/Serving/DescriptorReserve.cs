@@ -22,7 +22,7 @@ internal sealed partial class DescriptorReserve(
 {
     private const int ReserveMax = 128;
 
-    private readonly Pace _refusals = new(TimeProvider.System);
+    private readonly LogThrottle _refusals = new(TimeProvider.System);
 
     /// <summary>Guards the listeners that are registered so far: Kestrel's, and Orleans', which have keys.</summary>
     /// <param name="services">The services of a host. A second call changes nothing.</param>

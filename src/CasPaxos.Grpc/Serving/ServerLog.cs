@@ -8,8 +8,8 @@ namespace CasPaxos.Grpc.Serving;
 /// </summary>
 internal sealed partial class ServerLog(ILogger<AcceptorServer> logger, TimeProvider time)
 {
-    private readonly Pace _refusals = new(time);
-    private readonly Pace _ends = new(time);
+    private readonly LogThrottle _refusals = new(time);
+    private readonly LogThrottle _ends = new(time);
 
     public void Refused(string peer, string problem)
     {

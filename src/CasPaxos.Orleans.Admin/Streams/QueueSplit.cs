@@ -3,15 +3,15 @@ using System.Globalization;
 namespace CasPaxos.Orleans.Streaming;
 
 /// <summary>An index of a queue, and the bytes of all entries below it. Both are negative for inherited ones.</summary>
-internal readonly record struct QueuePlace(long Index, long Offset)
+internal readonly record struct QueuePoint(long Index, long Offset)
 {
-    public static QueuePlace operator +(QueuePlace left, QueuePlace right) =>
+    public static QueuePoint operator +(QueuePoint left, QueuePoint right) =>
         new(left.Index + right.Index, left.Offset + right.Offset);
 
-    public static QueuePlace operator -(QueuePlace left, QueuePlace right) =>
+    public static QueuePoint operator -(QueuePoint left, QueuePoint right) =>
         new(left.Index - right.Index, left.Offset - right.Offset);
 
-    public static QueuePlace Parse(ReadOnlySpan<string> words) =>
+    public static QueuePoint Parse(ReadOnlySpan<string> words) =>
         new(long.Parse(words[0], CultureInfo.InvariantCulture), long.Parse(words[1], CultureInfo.InvariantCulture));
 
     /// <summary>The stored form.</summary>
@@ -23,7 +23,7 @@ internal readonly record struct QueuePlace(long Index, long Offset)
 /// <param name="Id">Names the parent's entries up to the end. A split that follows an import has another one.</param>
 /// <param name="End">The parent has no later entry of those streams.</param>
 /// <param name="Delivered">The parent's checkpoint then.</param>
-internal sealed record QueueSplit(int Queues, string Id, QueuePlace End, QueuePlace Delivered)
+internal sealed record QueueSplit(int Queues, string Id, QueuePoint End, QueuePoint Delivered)
 {
     public static QueueSplit Parse(string text)
     {
@@ -31,8 +31,8 @@ internal sealed record QueueSplit(int Queues, string Id, QueuePlace End, QueuePl
         return new(
             int.Parse(words[0], CultureInfo.InvariantCulture),
             words[1],
-            QueuePlace.Parse(words.AsSpan(2)),
-            QueuePlace.Parse(words.AsSpan(4)));
+            QueuePoint.Parse(words.AsSpan(2)),
+            QueuePoint.Parse(words.AsSpan(4)));
     }
 
     /// <summary>The stored form.</summary>
@@ -44,10 +44,10 @@ internal sealed record QueueSplit(int Queues, string Id, QueuePlace End, QueuePl
 /// <param name="Split">The <see cref="QueueSplit.Id"/> that the parent must have.</param>
 /// <param name="Begin">The heir's own entries begin here. Lower indexes stand for those of the parent.</param>
 /// <param name="End">The same place in the parent.</param>
-internal sealed record QueueOrigin(int Parent, string Split, QueuePlace Begin, QueuePlace End)
+internal sealed record QueueOrigin(int Parent, string Split, QueuePoint Begin, QueuePoint End)
 {
     /// <summary>Turns a place of the parent into one of the heir.</summary>
-    public QueuePlace Shift => Begin - End;
+    public QueuePoint Shift => Begin - End;
 
     public static QueueOrigin Parse(string text)
     {
@@ -55,8 +55,8 @@ internal sealed record QueueOrigin(int Parent, string Split, QueuePlace Begin, Q
         return new(
             int.Parse(words[0], CultureInfo.InvariantCulture),
             words[1],
-            QueuePlace.Parse(words.AsSpan(2)),
-            QueuePlace.Parse(words.AsSpan(4)));
+            QueuePoint.Parse(words.AsSpan(2)),
+            QueuePoint.Parse(words.AsSpan(4)));
     }
 
     /// <summary>The stored form.</summary>

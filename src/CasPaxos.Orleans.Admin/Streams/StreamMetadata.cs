@@ -66,14 +66,14 @@ internal sealed record StoredQueue(QueueName Name, LogState Log)
     public bool KeepsInherited => Log.First <= Origin?.Begin.Index;
 
     /// <summary>Its oldest retained entry that is not inherited.</summary>
-    public QueuePlace FirstOwn => KeepsInherited ? Origin!.Begin : new(Log.First, Log.FirstOffset);
+    public QueuePoint FirstOwn => KeepsInherited ? Origin!.Begin : new(Log.First, Log.FirstOffset);
 
     public long Delivered => Math.Clamp(Number(DeliveredKey), KeepsInherited ? long.MinValue : Log.First, Log.Next);
 
     public long DeliveredOffset =>
         Math.Clamp(Number(DeliveredOffsetKey), KeepsInherited ? long.MinValue : Log.FirstOffset, Log.NextOffset);
 
-    public QueuePlace Checkpoint => new(Delivered, DeliveredOffset);
+    public QueuePoint Checkpoint => new(Delivered, DeliveredOffset);
 
     public int DeadLetters => (int)Number(DeadLettersKey);
 

@@ -17,14 +17,14 @@ internal abstract class HostedRegisters : IRegisterClient, IHasParts, IHasEnviro
 {
     private readonly Lazy<RegisterClient> _client;
 
-    protected HostedRegisters(RegisterHost host, RegisterHostOptions options, int shards)
+    protected HostedRegisters(RegisterHost host, RegisterHostOptions options, int stripes)
     {
-        (Host, Shards, Timeout) = (host, shards, options.Limits.Timeout);
+        (Host, Stripes, Timeout) = (host, stripes, options.Limits.Timeout);
         _client = new(() =>
         {
             var limits = options.Limits with { HostEnvironment = host.HostEnvironment };
             var client = new RegisterClient(
-                host.View.Configuration, shards, Connect, ShardOf, options.Catalog(), limits);
+                host.View.Configuration, stripes, Connect, StripeOf, options.Catalog(), limits);
             host.Logger.LogAlarmsOf(client);
             host.Logger.LogBrokenInvariants(Time, host.Closed);
             Created(client);
@@ -46,7 +46,7 @@ internal abstract class HostedRegisters : IRegisterClient, IHasParts, IHasEnviro
 
     public JobPlace Caretaker => Host.Caretaker;
 
-    public int Shards { get; }
+    public int Stripes { get; }
 
     public PartStore Parts { get; }
 
@@ -95,8 +95,8 @@ internal abstract class HostedRegisters : IRegisterClient, IHasParts, IHasEnviro
 
     public Exception ToException(RegisterKey key, Outcome outcome) => GrainOutcomes.ToException(key, outcome);
 
-    /// <summary>Returns the way to a slot for a shard of the registers.</summary>
-    protected abstract IAcceptor Reach(Configuration configuration, int slot, int shard, OpenedSlot store);
+    /// <summary>Returns the way to a slot for a stripe of the registers.</summary>
+    protected abstract IAcceptor Reach(Configuration configuration, int slot, int stripe, OpenedSlot store);
 
     /// <summary>Called when an operation finds the host closed. Returns why it still is; null if open.</summary>
     protected abstract Task<string?> TryOpenAsync(TimeSpan patience, CancellationToken cancellationToken);
@@ -114,11 +114,11 @@ internal abstract class HostedRegisters : IRegisterClient, IHasParts, IHasEnviro
             : await ExecuteAsync(key, operation, timeout, cancellationToken);
     }
 
-    private IReadOnlyList<IAcceptor?> Connect(Configuration configuration, int shard) =>
+    private IReadOnlyList<IAcceptor?> Connect(Configuration configuration, int stripe) =>
     [
         .. Host.Use(configuration).Select((store, slot) => store is null
             ? null
-            : new RedactingAcceptor(slot, Reach(configuration, slot, shard, store), Host.Logger, Time)
+            : new RedactingAcceptor(slot, Reach(configuration, slot, stripe, store), Host.Logger, Time)
             {
                 Closed = Host.Closed,
                 Snapshots = (store.Acceptor as ISnapshotSource)?.Snapshots,
@@ -127,14 +127,14 @@ internal abstract class HostedRegisters : IRegisterClient, IHasParts, IHasEnviro
     ];
 
     /// <summary>Hashes the key's bytes, since the hash codes of strings differ between processes.</summary>
-    private int ShardOf(RegisterKey key) => Shards == 1 ? 0 : (int)(StableHash.ComputeHash(key.ToUtf8()) % Shards);
+    private int StripeOf(RegisterKey key) => Stripes == 1 ? 0 : (int)(StableHash.ComputeHash(key.ToUtf8()) % Stripes);
 }
 
 /// <summary>Registers that ask the stores themselves. They work without a running silo.</summary>
 internal class DirectRegisters : HostedRegisters, IHealthSource
 {
     public DirectRegisters(RegisterHost host, RegisterHostOptions options)
-        : base(host, options, shards: 1)
+        : base(host, options, stripes: 1)
     {
         Name = options.Name;
         if (host.Services.GetService<HealthSources>() is { } health)
@@ -153,7 +153,7 @@ internal class DirectRegisters : HostedRegisters, IHealthSource
                 configuration)
             : new RegisterHealth(HasQuorum: false, [], Host.Problem);
 
-    protected override IAcceptor Reach(Configuration configuration, int slot, int shard, OpenedSlot store) =>
+    protected override IAcceptor Reach(Configuration configuration, int slot, int stripe, OpenedSlot store) =>
         store.Acceptor;
 
     /// <summary>The details are only in the log, because the reason may be sent to a client.</summary>

@@ -13,7 +13,7 @@ internal sealed class MoveGate(
 {
     private readonly RegisterKey _key = subject.Key;
     private readonly Lock _lock = new();
-    private volatile Task<MoveRefusal?>? _admission;
+    private volatile Task<MoveRefusal?>? _entry;
     private volatile bool _hasMoved;
     private volatile bool _isCopied;
 
@@ -25,7 +25,7 @@ internal sealed class MoveGate(
 
     public TimeProvider Time => registers.Time;
 
-    public bool IsAdmitted => _admission is { IsCompletedSuccessfully: true, Result: null };
+    public bool IsAdmitted => _entry is { IsCompletedSuccessfully: true, Result: null };
 
     /// <summary>True if this silo has seen that the registers have taken over. It never becomes false again.</summary>
     public bool HasMoved => _hasMoved;
@@ -33,7 +33,7 @@ internal sealed class MoveGate(
     /// <summary>True if this silo has seen <see cref="MoveRecord.IsCopied"/>.</summary>
     public bool IsCopied => _isCopied;
 
-    /// <summary>True if the admission of this silo has ended the move.</summary>
+    /// <summary>True if the entry of this silo has ended the move.</summary>
     public bool HasEnded { get; private set; }
 
     /// <summary>True if the registers could not be reached. The two kinds of clients have two kinds of these.</summary>
@@ -45,12 +45,12 @@ internal sealed class MoveGate(
     {
         lock (_lock)
         {
-            if (!IsAdmitted && _admission is null or { IsCompleted: true })
+            if (!IsAdmitted && _entry is null or { IsCompleted: true })
             {
-                _admission = Detached.Run(EnterAsync); // Not on the scheduler of one grain.
+                _entry = Detached.Run(EnterAsync); // Not on the scheduler of one grain.
             }
 
-            return _admission!.WaitAsync(cancellationToken);
+            return _entry!.WaitAsync(cancellationToken);
         }
     }
 

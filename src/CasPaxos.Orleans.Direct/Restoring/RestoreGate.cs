@@ -29,7 +29,7 @@ internal sealed partial class RestoreGate(RegisterHost host)
         // The host's own registers may need grains, which cannot run yet.
         var registers = new RegisterClient(
             host.View.Configuration,
-            shards: 1,
+            stripes: 1,
             (configuration, _) => [.. host.Use(configuration).Select(static slot => slot?.Acceptor)],
             static _ => 0,
             options: new() { HostEnvironment = host.HostEnvironment });

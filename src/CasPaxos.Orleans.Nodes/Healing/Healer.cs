@@ -113,7 +113,7 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>
     {
         var status = await _stores.Use(configuration)[slot]!.StatusAsync(stop);
         return status.Serves
-            || (await _registers.FindAcceptor(configuration, slot, shard: 0).DescribeAsync(stop)).Problem is not null
+            || (await _registers.FindAcceptor(configuration, slot, stripe: 0).DescribeAsync(stop)).Problem is not null
             ? status
             : new SlotStatus(Problem: null);
     }

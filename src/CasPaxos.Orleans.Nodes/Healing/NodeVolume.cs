@@ -25,7 +25,7 @@ internal sealed class NodeVolume(CasPaxosClusterOptions options)
     {
         var registers = new RegisterClient(
             cluster.Configuration,
-            shards: 1,
+            stripes: 1,
             (members, _) => [.. cluster.Open(members).Select(static slot => slot?.Acceptor)],
             static _ => 0,
             options: new() { HostEnvironment = host });

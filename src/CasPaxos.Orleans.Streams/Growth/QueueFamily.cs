@@ -3,7 +3,7 @@ using CasPaxos.Logs;
 namespace CasPaxos.Orleans.Streaming;
 
 /// <summary>Consecutive entries of a queue, and the place of the first.</summary>
-internal sealed record InheritedPage(QueuePlace From, byte[][] Records);
+internal sealed record InheritedPage(QueuePoint From, byte[][] Records);
 
 /// <summary>
 /// Reads across splits. No entry is copied: an heir reads its older ones from the log of its parent, which keeps them.
@@ -38,7 +38,7 @@ internal sealed class QueueFamily(LogClient logs)
     }
 
     /// <summary>Returns the oldest place of a queue that it or any later queue has yet to deliver.</summary>
-    public async Task<QueuePlace> FindNeededAsync(StoredQueue queue, CancellationToken cancellationToken)
+    public async Task<QueuePoint> FindNeededAsync(StoredQueue queue, CancellationToken cancellationToken)
     {
         var (needed, counts) = (queue.Checkpoint, queue.Counts);
         foreach (var (step, split) in queue.Splits.Index().Where(one => queue.KeepsBelow(one.Item.End.Index)))

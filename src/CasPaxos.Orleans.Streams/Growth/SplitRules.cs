@@ -66,7 +66,7 @@ internal static class SplitRules
     /// <param name="needed">Its oldest undelivered entry. Its own ones from there follow the inherited ones.</param>
     /// <param name="now">The time.</param>
     public static Dictionary<string, string> Inherit(
-        StoredQueue parent, QueueSplit split, StoredQueue? heir, QueuePlace needed, DateTimeOffset now)
+        StoredQueue parent, QueueSplit split, StoredQueue? heir, QueuePoint needed, DateTimeOffset now)
     {
         var begin = heir?.FirstOwn.Index > needed.Index ? heir.FirstOwn : needed;
         var origin = new QueueOrigin(parent.Name.Number, split.Id, begin, split.End);

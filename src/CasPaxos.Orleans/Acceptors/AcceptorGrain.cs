@@ -160,15 +160,15 @@ internal abstract class AcceptorGrain(
     }
 }
 
-/// <summary>The address of an acceptor grain: its slot, and its shard of the keys.</summary>
-internal readonly record struct AcceptorAddress(int Slot, int Shard)
+/// <summary>The address of an acceptor grain: its slot, and its stripe of the keys.</summary>
+internal readonly record struct AcceptorAddress(int Slot, int Stripe)
 {
     public static AcceptorAddress Parse(string key) =>
-        key.Split('/') is [var slot, var shard]
+        key.Split('/') is [var slot, var stripe]
             && int.TryParse(slot, out var parsedSlot) && parsedSlot >= 0
-            && int.TryParse(shard, out var parsedShard) && parsedShard >= 0
-            ? new AcceptorAddress(parsedSlot, parsedShard)
-            : throw new ArgumentException($"'{key}' names no acceptor; their keys are slot/shard.");
+            && int.TryParse(stripe, out var parsedStripe) && parsedStripe >= 0
+            ? new AcceptorAddress(parsedSlot, parsedStripe)
+            : throw new ArgumentException($"'{key}' names no acceptor; their keys are slot/stripe.");
 
-    public override string ToString() => $"{Slot}/{Shard}";
+    public override string ToString() => $"{Slot}/{Stripe}";
 }

@@ -5,7 +5,7 @@ using Orleans.Concurrency;
 namespace CasPaxos.Orleans.Acceptors;
 
 /// <summary>
-/// The acceptor of one slot for one shard of the keys. Key: <c>slot/shard</c>. Only silos may call it.
+/// The acceptor of one slot for one stripe of the keys. Key: <c>slot/stripe</c>. Only silos may call it.
 /// </summary>
 /// <remarks>
 /// Each call contains a nonce, and its answer must repeat it. Orleans accepts any message with the number of a call as
@@ -77,8 +77,8 @@ internal sealed record AcceptorDescription(
         status.Warning,
         status.Caveat);
 
-    public SlotStatusInfo ToStatus(int slot, int shard) =>
-        new(slot, Problem, Epoch, Floor, VersionFloor, RowsEstimate, [new(shard, Silo, Silo is not null, false)])
+    public SlotStatusInfo ToStatus(int slot, int stripe) =>
+        new(slot, Problem, Epoch, Floor, VersionFloor, RowsEstimate, [new(stripe, Silo, Silo is not null, false)])
         {
             Store = Store,
             Version = Version,

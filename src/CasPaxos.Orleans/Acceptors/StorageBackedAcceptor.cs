@@ -39,7 +39,7 @@ internal sealed partial class StorageBackedAcceptor(
         IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(batch);
-        var (slot, admission) = await AdmitAsync(cancellationToken);
+        var (slot, clearance) = await AdmitAsync(cancellationToken);
         using var deadline = Deadline(cancellationToken);
         var replies = new AcceptorReply[batch.Count];
         foreach (var (place, call) in batch.Index())
@@ -67,7 +67,7 @@ internal sealed partial class StorageBackedAcceptor(
         // The identity is checked after the records were read. If the store was wiped or replaced before, they prove
         // nothing.
         await ConfirmAsync(
-            slot, admission, batch.Any(call => call.Request is not AcceptorRequest.Read), cancellationToken);
+            slot, clearance, batch.Any(call => call.Request is not AcceptorRequest.Read), cancellationToken);
         return replies;
     }
 
@@ -80,8 +80,8 @@ internal sealed partial class StorageBackedAcceptor(
                 mayHaveTakenEffect: false);
         }
 
-        var (slot, admission) = await AdmitAsync(cancellationToken);
-        await ConfirmAsync(slot, admission, promises: false, cancellationToken);
+        var (slot, clearance) = await AdmitAsync(cancellationToken);
+        await ConfirmAsync(slot, clearance, promises: false, cancellationToken);
         return slot.State.Configuration?.Epoch is var epoch && epoch == request.Epoch
             ? await listing.ScanAsync(request, cancellationToken)
             : throw new AcceptorUnavailableException(
@@ -121,7 +121,7 @@ internal sealed partial class StorageBackedAcceptor(
         listing?.Dispose();
     }
 
-    private async Task<(AdmittedSlot, MarkAdmission?)> AdmitAsync(CancellationToken cancellationToken)
+    private async Task<(AdmittedSlot, MarkClearance?)> AdmitAsync(CancellationToken cancellationToken)
     {
         using var deadline = Deadline(cancellationToken);
         var slot = await guard.AdmitAsync(deadline.Token);
@@ -129,11 +129,11 @@ internal sealed partial class StorageBackedAcceptor(
     }
 
     private async Task ConfirmAsync(
-        AdmittedSlot slot, MarkAdmission? admission, bool promises, CancellationToken cancellationToken)
+        AdmittedSlot slot, MarkClearance? clearance, bool promises, CancellationToken cancellationToken)
     {
         using var deadline = Deadline(cancellationToken);
         await guard.ConfirmAsync(slot, deadline.Token);
-        await (opening?.ConfirmAsync(admission!, promises, deadline.Token) ?? Task.CompletedTask);
+        await (opening?.ConfirmAsync(clearance!, promises, deadline.Token) ?? Task.CompletedTask);
     }
 
     private CancellationTokenSource Deadline(CancellationToken cancellationToken) =>

@@ -47,7 +47,7 @@ internal sealed class ClientWatches(Coordinator coordinator, ClientKeys keys, IO
     private async Task<WatchAnswer?> WaitAsync(WatchRequest request)
     {
         var (hub, wait) = (coordinator.Hub, OperationSender.Clamp(request.Wait, WatchRequest.WaitMax));
-        using var admission = hub.Admit();
+        using var reservation = hub.Admit();
         var key = request is { IsPrefix: true, Target: "" } ? default : new RegisterKey(request.Target);
         if (!request.IsPrefix)
         {

@@ -13,8 +13,8 @@ internal sealed class SiloWatchSource(ProcessContext process, SiloRegisters regi
     private readonly Subscriptions _subscriptions = new(
         process,
         () => stores.IsOpen ? registers.Configuration : null,
-        (configuration, slot) => Enumerable.Range(0, registers.Shards)
-            .Select(shard => (NoticePoll)registers.FindAcceptor(configuration, slot, shard).PollAsync));
+        (configuration, slot) => Enumerable.Range(0, registers.Stripes)
+            .Select(stripe => (NoticePoll)registers.FindAcceptor(configuration, slot, stripe).PollAsync));
 
     public override bool HasNotices => true;
 

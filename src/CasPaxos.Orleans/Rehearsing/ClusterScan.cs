@@ -51,7 +51,7 @@ internal sealed class ClusterScan(
 
     private static RegisterClient ClientOf(OpenedCluster cluster) => new(
         cluster.Configuration,
-        shards: 1,
+        stripes: 1,
         (members, _) => [.. cluster.Open(members).Select(static slot => slot?.Acceptor)],
         static _ => 0);
 

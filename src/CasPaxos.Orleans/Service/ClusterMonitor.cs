@@ -106,8 +106,8 @@ internal sealed class ClusterMonitor(
     private async Task<SlotCheck> CheckAsync(Configuration configuration, int slot)
     {
         var began = _clock.Elapsed;
-        var calls = Enumerable.Range(0, registers.Shards)
-            .Select(shard => registers.FindAcceptor(configuration, slot, shard).DescribeAsync(default)).ToList();
+        var calls = Enumerable.Range(0, registers.Stripes)
+            .Select(stripe => registers.FindAcceptor(configuration, slot, stripe).DescribeAsync(default)).ToList();
         var found = await Task.WhenAll(calls.Select(static call => TryAsync(call, SlotTimeout)));
         var problem = calls.Zip(found, static (call, store) => store is not null ? store.Problem
             : call.Exception?.InnerException?.Message ?? $"It did not answer within {SlotTimeout.TotalSeconds} s.")
@@ -115,8 +115,8 @@ internal sealed class ClusterMonitor(
         var isHere = Array.Exists(found, store => store?.Silo == $"{self.SiloAddress}");
         var way = new Way(slot, problem is null ? (_clock.Elapsed - began).TotalMilliseconds : null, isHere)
         {
-            TripMilliseconds = registers.Client.Configurations.Shards
-                .Select(shard => shard.Find(configuration, slot)?.Health.Trip.TotalMilliseconds)
+            TripMilliseconds = registers.Client.Configurations.Stripes
+                .Select(stripe => stripe.Find(configuration, slot)?.Health.Trip.TotalMilliseconds)
                 .Where(static trip => trip > 0).Min(),
         };
         return new(way, problem, found[0]);

@@ -94,25 +94,25 @@ internal sealed class ServiceReporter(
     private async Task<SlotStatusInfo> SlotAsync(
         Configuration configuration, int slot, TimeSpan patience, CancellationToken cancellationToken)
     {
-        var shards = await Task.WhenAll(Enumerable.Range(0, registers.Shards).Select(shard => SlotLooks.WithinAsync(
+        var stripes = await Task.WhenAll(Enumerable.Range(0, registers.Stripes).Select(stripe => SlotLooks.WithinAsync(
             slot,
             async stop =>
-                (await registers.FindAcceptor(configuration, slot, shard).DescribeAsync(stop)).ToStatus(slot, shard),
+                (await registers.FindAcceptor(configuration, slot, stripe).DescribeAsync(stop)).ToStatus(slot, stripe),
             patience,
             cancellationToken)));
-        var silos = shards.Select(static one => one.Acceptors is [var answered] ? answered.Silo : null);
-        return (Array.Find(shards, static one => one.Acceptors.Count > 0) ?? shards[0]) with
+        var silos = stripes.Select(static one => one.Acceptors is [var answered] ? answered.Silo : null);
+        return (Array.Find(stripes, static one => one.Acceptors.Count > 0) ?? stripes[0]) with
         {
-            Acceptors = [.. silos.Select((silo, shard) => Locate(slot, shard, silo))],
-            Warning = shards.Select(static one => one.Warning).OfType<string>().FirstOrDefault(),
+            Acceptors = [.. silos.Select((silo, stripe) => Locate(slot, stripe, silo))],
+            Warning = stripes.Select(static one => one.Warning).OfType<string>().FirstOrDefault(),
         };
     }
 
     /// <summary>Describes an acceptor grain by the silo that has answered for it, or else by its placement.</summary>
-    private AcceptorStatusInfo Locate(int slot, int shard, string? answered)
+    private AcceptorStatusInfo Locate(int slot, int stripe, string? answered)
     {
-        var silo = answered ?? map.Place(new AcceptorAddress(slot, shard))?.ToString();
+        var silo = answered ?? map.Place(new AcceptorAddress(slot, stripe))?.ToString();
         var home = map.Silos().Any(one => one.Slot == slot && one.Address.ToString() == silo);
-        return new AcceptorStatusInfo(shard, silo, answered is not null, home);
+        return new AcceptorStatusInfo(stripe, silo, answered is not null, home);
     }
 }

@@ -38,16 +38,16 @@ internal sealed class SiloRegisters(
     public Task<Outcome>? FindRefusal(Operation operation) =>
         operation.Token is not null && _versions.Value.FindRefusal(operation) is { } no ? Task.FromResult(no) : null;
 
-    /// <summary>Returns the acceptor grain of a slot for a shard of the registers.</summary>
-    public AcceptorGrainProxy FindAcceptor(Configuration configuration, int slot, int shard) => new(
+    /// <summary>Returns the acceptor grain of a slot for a stripe of the registers.</summary>
+    public AcceptorGrainProxy FindAcceptor(Configuration configuration, int slot, int stripe) => new(
         slot,
         configuration.Incarnations[slot],
-        grains.GetGrain<IAcceptorGrain>(new AcceptorAddress(slot, shard).ToString()),
+        grains.GetGrain<IAcceptorGrain>(new AcceptorAddress(slot, stripe).ToString()),
         options.Value.AcceptorTimeout,
-        () => local.Find(new AcceptorAddress(slot, shard), configuration.Incarnations[slot]),
+        () => local.Find(new AcceptorAddress(slot, stripe), configuration.Incarnations[slot]),
         new GrainBypass(
             () => _map.Value.MayBypass(slot) ? Host.Find(slot, configuration.Incarnations[slot]) : null,
-            () => _map.Value.Place(new AcceptorAddress(slot, shard)) is not null,
+            () => _map.Value.Place(new AcceptorAddress(slot, stripe)) is not null,
             TimeProvider.System));
 
     /// <summary>Applies an operation from a message.</summary>
@@ -85,8 +85,8 @@ internal sealed class SiloRegisters(
     public async Task<OutcomeMessage> ReadSeenAsync(RegisterKey key, CancellationToken cancellationToken) =>
         Answer(key, await Client.ReadPossiblyStaleAsync(key, cancellationToken));
 
-    protected override IAcceptor Reach(Configuration configuration, int slot, int shard, OpenedSlot store) =>
-        FindAcceptor(configuration, slot, shard);
+    protected override IAcceptor Reach(Configuration configuration, int slot, int stripe, OpenedSlot store) =>
+        FindAcceptor(configuration, slot, stripe);
 
     /// <summary>Only the lifecycle opens the slots, because some may be in grain storages that start later.</summary>
     protected override Task<string?> TryOpenAsync(TimeSpan patience, CancellationToken cancellationToken) =>

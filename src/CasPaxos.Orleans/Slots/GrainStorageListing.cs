@@ -97,8 +97,8 @@ internal sealed class GrainStorageListing(
     private async Task<Floors> ReadAsync(long epoch, SortedRows rows, CancellationToken stop)
     {
         // InnoDB shows the epoch before it is on disk. After this mark, the slot cannot lose it and still serve.
-        var admission = await opening.AdmitAsync(stop);
-        await ConfirmAsync(admission, promises: true);
+        var clearance = await opening.AdmitAsync(stop);
+        await ConfirmAsync(clearance, promises: true);
 
         var (floors, hasEpoch) = (default(Floors), false);
         await foreach (var record in database.ReadAsync(GrainStorageSlotRecords.ListedStates, stop))
@@ -120,7 +120,7 @@ internal sealed class GrainStorageListing(
             throw Unfit($"the table OrleansStorage does not show the replica in epoch {epoch}.");
         }
 
-        await ConfirmAsync(admission, promises: false);
+        await ConfirmAsync(clearance, promises: false);
         return floors;
     }
 
@@ -161,10 +161,10 @@ internal sealed class GrainStorageListing(
         }
     }
 
-    private async Task ConfirmAsync(MarkAdmission admission, bool promises)
+    private async Task ConfirmAsync(MarkClearance clearance, bool promises)
     {
         using var deadline = RunningTime.Limit(timeout);
-        await opening.ConfirmAsync(admission, promises, deadline.Token);
+        await opening.ConfirmAsync(clearance, promises, deadline.Token);
     }
 
     private AcceptorUnavailableException Unfit(string problem, Exception? cause = null) => new(

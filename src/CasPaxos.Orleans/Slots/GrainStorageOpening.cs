@@ -28,7 +28,7 @@ internal sealed class GrainStorageOpening : IDisposable
 #pragma warning restore CA2213
     private volatile Admitted? _admitted;
     private volatile string? _waitAfterMove;
-    private Task<MarkAdmission>? _check;
+    private Task<MarkClearance>? _check;
     private long _written;
     private long _marked;
 
@@ -55,7 +55,7 @@ internal sealed class GrainStorageOpening : IDisposable
     /// <summary>Checks the database before a batch begins.</summary>
     /// <param name="cancellationToken">Stops waiting. The check has a timeout of its own.</param>
     /// <exception cref="AcceptorUnavailableException">The slot must not serve; the message says why.</exception>
-    public async Task<MarkAdmission> AdmitAsync(CancellationToken cancellationToken)
+    public async Task<MarkClearance> AdmitAsync(CancellationToken cancellationToken)
     {
         if (_admitted is { } last && last.Age < Validity)
         {
@@ -64,13 +64,13 @@ internal sealed class GrainStorageOpening : IDisposable
                 StartCheck().Ignore(); // Early, so that the batches of a busy slot do not wait.
             }
 
-            return last.Admission;
+            return last.Clearance;
         }
 
         try
         {
-            var admission = await StartCheck().WaitAsync(cancellationToken);
-            return admission.Wait is { } wait ? throw _storage.Refusal(wait) : admission;
+            var clearance = await StartCheck().WaitAsync(cancellationToken);
+            return clearance.Wait is { } wait ? throw _storage.Refusal(wait) : clearance;
         }
         catch (OperationCanceledException failure)
         {
@@ -99,7 +99,7 @@ internal sealed class GrainStorageOpening : IDisposable
     /// <param name="promises">True if an answer says that something is stored.</param>
     /// <param name="deadline">Ends the wait.</param>
     /// <exception cref="AcceptorUnavailableException">The answers must be withheld.</exception>
-    public async Task ConfirmAsync(MarkAdmission began, bool promises, CancellationToken deadline)
+    public async Task ConfirmAsync(MarkClearance began, bool promises, CancellationToken deadline)
     {
         try
         {
@@ -122,7 +122,7 @@ internal sealed class GrainStorageOpening : IDisposable
     private CancellationTokenSource StartStep() => RunningTime.Limit(_timeout);
 
     /// <summary>Lets other slots store a mark that follows all writes so far. Batches that wait share one.</summary>
-    private async Task MarkAsync(MarkAdmission admission, CancellationToken deadline)
+    private async Task MarkAsync(MarkClearance clearance, CancellationToken deadline)
     {
         var own = Interlocked.Increment(ref _written);
         try
@@ -139,7 +139,7 @@ internal sealed class GrainStorageOpening : IDisposable
             if (_marked < own)
             {
                 var covered = Interlocked.Read(ref _written);
-                await Marks.MarkAsync(admission, deadline);
+                await Marks.MarkAsync(clearance, deadline);
                 _marked = covered;
             }
         }
@@ -150,7 +150,7 @@ internal sealed class GrainStorageOpening : IDisposable
         }
     }
 
-    private Task<MarkAdmission> StartCheck()
+    private Task<MarkClearance> StartCheck()
     {
         lock (_gate)
         {
@@ -163,24 +163,24 @@ internal sealed class GrainStorageOpening : IDisposable
         }
     }
 
-    private async Task<MarkAdmission> RenewAsync()
+    private async Task<MarkClearance> RenewAsync()
     {
         // The members of this configuration are the witnesses that this process has opened.
         var newest = _servers.Configuration;
-        var admission = await Marks.CheckAsync(newest?.TeamOf(newest.FindSlot(_storage.Incarnation) ?? -1));
-        _admitted = admission.Wait is null ? new Admitted(admission) : null;
-        _waitAfterMove = admission.IsMoved ? admission.Wait : null;
-        return admission;
+        var clearance = await Marks.CheckAsync(newest?.TeamOf(newest.FindSlot(_storage.Incarnation) ?? -1));
+        _admitted = clearance.Wait is null ? new Admitted(clearance) : null;
+        _waitAfterMove = clearance.IsMoved ? clearance.Wait : null;
+        return clearance;
     }
 
     private async Task UseStoreAsync(Func<IMarkedStore, Task> use)
     {
-        var admission = await AdmitAsync(CancellationToken.None);
+        var clearance = await AdmitAsync(CancellationToken.None);
         using var deadline = StartStep();
-        await use(new MarkedStore(Marks, admission, deadline.Token));
+        await use(new MarkedStore(Marks, clearance, deadline.Token));
     }
 
-    private sealed record Admitted(MarkAdmission Admission)
+    private sealed record Admitted(MarkClearance Clearance)
     {
         private readonly long _made = Surroundings.Clock.GetTimestamp();
 
@@ -188,7 +188,7 @@ internal sealed class GrainStorageOpening : IDisposable
     }
 
     /// <summary>The store for <see cref="SlotMarks"/>, which tells the slots that were away.</summary>
-    private sealed class MarkedStore(MarkKeeper marks, MarkAdmission admission, CancellationToken deadline)
+    private sealed class MarkedStore(MarkKeeper marks, MarkClearance clearance, CancellationToken deadline)
         : IMarkedStore
     {
         private Revision<StoredMarks>? _read;
@@ -204,6 +204,6 @@ internal sealed class GrainStorageOpening : IDisposable
 
         public Task EndServiceAsync(string reason) => MarkKeeper.EndServiceAsync(_read!, deadline);
 
-        public Task<OpeningMark> RaiseAsync() => marks.RaiseAsync(admission, deadline);
+        public Task<OpeningMark> RaiseAsync() => marks.RaiseAsync(clearance, deadline);
     }
 }

@@ -47,7 +47,7 @@ internal sealed class CatchUp : IAsyncDisposable
         // It asks the stores themselves, so it needs no running silo, and never waits behind the writes of grains.
         _registers = new RegisterClient(
             configuration,
-            shards: 1,
+            stripes: 1,
             (members, _) => [.. open(members).Select(slot => slot?.Acceptor)],
             static _ => 0,
             options: new() { HostEnvironment = host ?? HostEnvironment.Default });

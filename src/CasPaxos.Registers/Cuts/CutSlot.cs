@@ -14,7 +14,7 @@ internal sealed class CutSlot
 
     public CutSlot(RegisterClient registers, Configuration configuration, int slot)
     {
-        var acceptor = registers.Configurations.Shards[0].Find(configuration, slot)?.Acceptor;
+        var acceptor = registers.Configurations.Stripes[0].Find(configuration, slot)?.Acceptor;
         (Slot, _store, _time) = (slot, (acceptor as ISnapshotSource)?.Snapshots, registers.Time);
         var address = configuration.Members[slot].Address;
         _failure = _store is not null ? null

@@ -52,7 +52,7 @@ internal sealed class Sweeper(RegisterClient client)
             client.Configuration,
             client.Options.Proposer,
             tombstone);
-        using var host = new TaskHost(key, eraser, client.ShardOf(key), client.Time);
+        using var host = new TaskHost(key, eraser, client.StripeOf(key), client.Time);
         return (((Effect.Erasure)await host.RunAsync().WaitAsync(cancellationToken)).Result, host.Denied);
     }
 
@@ -181,7 +181,7 @@ internal sealed class Sweeper(RegisterClient client)
     private Task<int> ErasePromisesAsync(PromiseSweep sweep, Configuration configuration, CancellationToken stop) =>
         sweep.SendAsync(
             configuration.Epoch,
-            (slot, key) => client.ShardOf(key).Find(configuration, slot),
+            (slot, key) => client.StripeOf(key).Find(configuration, slot),
             client.Options.Timeout,
             client.Time,
             stop);
@@ -205,7 +205,7 @@ internal sealed class Sweeper(RegisterClient client)
 
     /// <summary>Each enumeration has the members of that moment, because one that has left never gets well.</summary>
     private IEnumerable<SlotAvailability> HealthOf(Configuration team) =>
-        client.Configurations.Shards.SelectMany(shard => shard.Queues).Where(queue => team.All.Contains(queue.Slot))
+        client.Configurations.Stripes.SelectMany(shard => shard.Queues).Where(queue => team.All.Contains(queue.Slot))
             .Select(queue => queue.Health);
 
     /// <summary>

@@ -134,7 +134,7 @@ internal sealed class MembershipChanges(RegisterClient registers, MembershipOpti
 
     /// <summary>Returns the acceptors of the newest known configuration.</summary>
     public List<IAcceptor> Acceptors() =>
-        [.. registers.Configurations.Shards[0].Queues.Select(queue => queue.Acceptor)];
+        [.. registers.Configurations.Stripes[0].Queues.Select(queue => queue.Acceptor)];
 
     /// <summary>Gives a configuration to its members, and to those that leave, as far as they answer.</summary>
     private async Task AnnounceAsync(

@@ -58,5 +58,5 @@ internal sealed record MembershipOptions
     /// <summary>Returns the store of a slot; null if this process cannot ask it directly.</summary>
     public IAcceptor? StoreOf(RegisterClient registers, Configuration configuration, int slot) => FindStore is { } find
         ? find(slot, configuration.Incarnations[slot])
-        : registers.Configurations.Shards[0].Find(configuration, slot)?.Acceptor;
+        : registers.Configurations.Stripes[0].Find(configuration, slot)?.Acceptor;
 }

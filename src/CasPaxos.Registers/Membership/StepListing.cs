@@ -27,7 +27,7 @@ internal sealed class StepListing(RegisterClient registers, MembershipOptions op
     {
         var request = new ScanRequest(step.Configuration.Epoch, Prefix: "", step.After, limit) { IsOfChange = true };
         using var enough = RunningTime.Limit(Timeout.InfiniteTimeSpan, cancellationToken);
-        var scans = registers.Configurations.Shards[0].Queues.Where(queue => step.Lists.Contains(queue.Slot))
+        var scans = registers.Configurations.Stripes[0].Queues.Where(queue => step.Lists.Contains(queue.Slot))
             .ToDictionary(queue => ScanAsync(queue.Acceptor, queue.Slot), static queue => queue.Slot);
         var (intact, damaged, failures) = (new List<(int, ScanPage Page)>(), new List<(int, ScanPage)>(), "");
         await foreach (var scan in Surroundings.WhenEach(scans.Keys).WithCancellation(CancellationToken.None))

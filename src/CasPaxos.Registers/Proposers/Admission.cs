@@ -91,27 +91,27 @@ internal sealed class Admission
     }
 
     /// <summary>Asks for the admission of a proposer's attempt.</summary>
-    /// <param name="place">The proposer.</param>
+    /// <param name="seat">The proposer.</param>
     /// <param name="again">True if an attempt for the same operations has failed.</param>
     /// <param name="recordBytes">The size of the register's value; null if it is not known.</param>
     /// <param name="changeBytes">The size of the value that the attempt brings.</param>
     /// <param name="demand">What the attempt is for.</param>
     /// <returns>True if it is admitted now. Otherwise <see cref="IAdmissionTarget.Admitted"/> follows.</returns>
-    public bool Enter(Place place, bool again, int? recordBytes, int changeBytes, Demand demand = default)
+    public bool Enter(Seat seat, bool again, int? recordBytes, int changeBytes, Demand demand = default)
     {
         lock (_gate)
         {
-            (place.IsUnknown, place.Bytes) = (recordBytes is null, Math.Max(recordBytes ?? 0, changeBytes));
-            place.Work = demand.Work == Work.Activation && place.IsSystem ? Work.Other : demand.Work;
-            place.Timeout = demand.Timeout;
-            place.FirstWriteAt ??= place.Work == Work.Write ? _time.GetTimestamp() : null;
+            (seat.IsUnknown, seat.Bytes) = (recordBytes is null, Math.Max(recordBytes ?? 0, changeBytes));
+            seat.Work = demand.Work == Work.Activation && seat.IsSystem ? Work.Other : demand.Work;
+            seat.Timeout = demand.Timeout;
+            seat.FirstWriteAt ??= seat.Work == Work.Write ? _time.GetTimestamp() : null;
             if (LetsIn())
             {
-                LetIn(place);
+                LetIn(seat);
                 return true;
             }
 
-            _backlog.Add(place, again);
+            _backlog.Add(seat, again);
             _telemetry.AttemptsWaiting(1, _options.Hop);
             StartTicking();
             return false;
@@ -119,40 +119,40 @@ internal sealed class Admission
     }
 
     /// <summary>True if the attempt is still admitted. The proposer may have left after it was told.</summary>
-    public bool IsInside(Place place)
+    public bool IsInside(Seat seat)
     {
         lock (_gate)
         {
-            return place.IsInside;
+            return seat.IsInside;
         }
     }
 
     /// <summary>Ends an admission, or the wait for one.</summary>
-    /// <param name="place">The proposer.</param>
+    /// <param name="seat">The proposer.</param>
     /// <param name="recordBytes">The size of the register's value; null if it is still not known.</param>
-    public void Leave(Place place, int? recordBytes)
+    public void Leave(Seat seat, int? recordBytes)
     {
         lock (_gate)
         {
-            if (place.Node is not null)
+            if (seat.Node is not null)
             {
-                _backlog.Remove(place);
-                place.HasGivenUp = true;
+                _backlog.Remove(seat);
+                seat.HasGivenUp = true;
                 _telemetry.AttemptsWaiting(-1, _options.Hop);
             }
-            else if (place.IsInside)
+            else if (seat.IsInside)
             {
-                place.IsInside = false;
-                _insideBytes -= place.Bytes;
-                if (place.IsUnknown && recordBytes is { } found)
+                seat.IsInside = false;
+                _insideBytes -= seat.Bytes;
+                if (seat.IsUnknown && recordBytes is { } found)
                 {
                     // Rises at once, and falls slowly.
                     _unknownBytes = Math.Max(
                         Math.Max(found, _options.Memory.UnknownRecordBytes), _unknownBytes - (_unknownBytes / 8));
                 }
 
-                _backlog.Ended(place);
-                _limit.Ended(place.AdmittedAt!.Value, _inside--);
+                _backlog.Ended(seat);
+                _limit.Ended(seat.AdmittedAt!.Value, _inside--);
                 Invariant.Holds(_inside >= 0 && _insideBytes >= 0, "an attempt gives back only what it has got");
                 LetInWaiting();
             }
@@ -267,17 +267,17 @@ internal sealed class Admission
         return true;
     }
 
-    private void LetIn(Place place)
+    private void LetIn(Seat seat)
     {
-        (place.IsInside, place.HasGivenUp) = (true, false);
-        place.AdmittedAt = _time.GetTimestamp();
-        if (place.Work == Work.Activation)
+        (seat.IsInside, seat.HasGivenUp) = (true, false);
+        seat.AdmittedAt = _time.GetTimestamp();
+        if (seat.Work == Work.Activation)
         {
-            (place.ActivatedAt, place.FirstWriteAt) = (place.AdmittedAt, null);
+            (seat.ActivatedAt, seat.FirstWriteAt) = (seat.AdmittedAt, null);
         }
 
-        place.Bytes = place.IsUnknown ? Math.Max(place.Bytes, _unknownBytes) : place.Bytes;
-        _insideBytes += place.Bytes;
+        seat.Bytes = seat.IsUnknown ? Math.Max(seat.Bytes, _unknownBytes) : seat.Bytes;
+        _insideBytes += seat.Bytes;
         _inside++;
     }
 
@@ -285,10 +285,10 @@ internal sealed class Admission
     {
         while (_backlog.Count > 0 && LetsIn())
         {
-            var place = _backlog.TakeNext();
+            var seat = _backlog.TakeNext();
             _telemetry.AttemptsWaiting(-1, _options.Hop);
-            LetIn(place);
-            place.Target.Admitted();
+            LetIn(seat);
+            seat.Target.Admitted();
         }
     }
 
@@ -320,7 +320,7 @@ internal sealed class Admission
     private sealed record Members(Configuration Configuration, IReadOnlyList<SlotAvailability?> Slots);
 
     /// <summary>The admission state of one proposer. Only the admission changes it.</summary>
-    internal sealed class Place(IAdmissionTarget target, RegisterKey key)
+    internal sealed class Seat(IAdmissionTarget target, RegisterKey key)
     {
         public IAdmissionTarget Target { get; } = target;
 
@@ -331,7 +331,7 @@ internal sealed class Admission
 
         public bool HasGivenUp { get; set; }
 
-        public LinkedListNode<Place>? Node { get; set; }
+        public LinkedListNode<Seat>? Node { get; set; }
 
         public bool IsInside { get; set; }
 

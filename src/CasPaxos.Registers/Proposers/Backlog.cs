@@ -1,4 +1,4 @@
-using Place = CasPaxos.Registers.Proposers.Admission.Place;
+using Seat = CasPaxos.Registers.Proposers.Admission.Seat;
 
 namespace CasPaxos.Registers.Proposers;
 
@@ -64,14 +64,14 @@ internal sealed class Backlog(TimeProvider time)
     /// </summary>
     private const int TurnsPerCycle = 8;
 
-    private readonly LinkedList<Place>[] _queues = Array.ConvertAll(
-        Enum.GetValues<Priority>(), static _ => new LinkedList<Place>());
+    private readonly LinkedList<Seat>[] _queues = Array.ConvertAll(
+        Enum.GetValues<Priority>(), static _ => new LinkedList<Seat>());
 
     /// <summary>
     /// In an overload, each activation that ends lets the next one to come go first. That is often the next grain of
     /// the same call, whose first step would be wasted if newer calls passed it.
     /// </summary>
-    private readonly Queue<LinkedListNode<Place>> _successors = new();
+    private readonly Queue<LinkedListNode<Seat>> _successors = new();
     private int _successorsDue;
     private bool _isOverloaded;
     private (double Count, long At) _served; // Activations, each counted less the longer ago it was served.
@@ -102,41 +102,41 @@ internal sealed class Backlog(TimeProvider time)
 
     public int Count { get; private set; }
 
-    private LinkedList<Place> this[Priority priority] => _queues[(int)priority];
+    private LinkedList<Seat> this[Priority priority] => _queues[(int)priority];
 
-    public void Add(Place place, bool again)
+    public void Add(Seat seat, bool again)
     {
-        var priority = PriorityOf(place, again);
-        (place.Since, place.Node) = (time.GetTimestamp(), this[priority].AddLast(place));
+        var priority = PriorityOf(seat, again);
+        (seat.Since, seat.Node) = (time.GetTimestamp(), this[priority].AddLast(seat));
         Count++;
         if (priority == Priority.Activation && _successorsDue > 0)
         {
             _successorsDue--;
-            _successors.Enqueue(place.Node);
+            _successors.Enqueue(seat.Node);
         }
     }
 
     /// <summary>Records the end of an admitted attempt.</summary>
-    public void Ended(Place place) =>
-        _successorsDue = _isOverloaded && Count > 0 ? _successorsDue + (place.Work == Work.Activation ? 1 : 0) : 0;
+    public void Ended(Seat seat) =>
+        _successorsDue = _isOverloaded && Count > 0 ? _successorsDue + (seat.Work == Work.Activation ? 1 : 0) : 0;
 
     /// <summary>Removes the attempt whose turn it is. One must be waiting.</summary>
-    public Place TakeNext()
+    public Seat TakeNext()
     {
         var priority = TakeTurn();
-        var place = (priority == Priority.Activation ? NextActivation() : this[priority].First!).Value;
-        Remove(place);
-        return place;
+        var seat = (priority == Priority.Activation ? NextActivation() : this[priority].First!).Value;
+        Remove(seat);
+        return seat;
     }
 
-    public void Remove(Place place)
+    public void Remove(Seat seat)
     {
-        place.Node!.List!.Remove(place.Node);
-        place.Node = null;
+        seat.Node!.List!.Remove(seat.Node);
+        seat.Node = null;
         Count--;
     }
 
-    private Priority PriorityOf(Place place, bool again) => place switch
+    private Priority PriorityOf(Seat seat, bool again) => seat switch
     {
         { IsSession: true } => Priority.Session,
         _ when again => Priority.Retry,
@@ -168,21 +168,21 @@ internal sealed class Backlog(TimeProvider time)
     /// True for a grain that would pass the same activation again. Quick answers make it write more, which can turn a
     /// backlog into an overload. So it does that only when activations are shed anyway.
     /// </summary>
-    private bool IsBusyWriter(Place place) => place.Work == Work.Write
-        && place.AdmittedAt >= this[Priority.Activation].First?.Value.Since && !Spans(SheddingAfter);
+    private bool IsBusyWriter(Seat seat) => seat.Work == Work.Write
+        && seat.AdmittedAt >= this[Priority.Activation].First?.Value.Since && !Spans(SheddingAfter);
 
     /// <summary>
     /// With a short timeout, a write in line with the activations would be shed with them. It may need half of its time
     /// in reserve, so it passes them before that, in three turns of four.
     /// </summary>
-    private bool IsDue(Place write) => time.GetElapsedTime(write.Since) >= write.Timeout / 3;
+    private bool IsDue(Seat write) => time.GetElapsedTime(write.Since) >= write.Timeout / 3;
 
     /// <summary>True if activations keep coming: the newest one came so long after the oldest.</summary>
     private bool Spans(TimeSpan span) => this[Priority.Activation] is { First.Value: var first, Last.Value: var last }
         && time.GetElapsedTime(first.Since, last.Since) >= Scale(span, first);
 
-    private static TimeSpan Scale(TimeSpan span, Place place) =>
-        span * Math.Min(1, place.Timeout / Deadline.BusyMax ?? 1);
+    private static TimeSpan Scale(TimeSpan span, Seat seat) =>
+        span * Math.Min(1, seat.Timeout / Deadline.BusyMax ?? 1);
 
     /// <summary>In an overload, activations grow no older here, or other work would be shed with them.</summary>
     private Priority FindOldest()
@@ -202,7 +202,7 @@ internal sealed class Backlog(TimeProvider time)
     }
 
     /// <summary>Only the recent rate counts, so that the oldest go first again as soon as a slow spell ends.</summary>
-    private LinkedListNode<Place> NextActivation()
+    private LinkedListNode<Seat> NextActivation()
     {
         var (activations, now) = (this[Priority.Activation], time.GetTimestamp());
         var oldest = activations.First!;

@@ -53,7 +53,7 @@ internal sealed class CallMemory(RegisterClient client)
         CancellationToken cancellationToken)
     {
         var (time, longest) = (client.RunningTime, Deadline.Longest(timeout));
-        var (began, admission) = (time.GetTimestamp(), client.ShardOf(key).AdmissionOf(client.Configuration.For(key)));
+        var (began, admission) = (time.GetTimestamp(), client.StripeOf(key).AdmissionOf(client.Configuration.For(key)));
         if (!await line.WaitAsync(bytes, mayBeRefused, longest - admission.Reserve(longest), time, cancellationToken)
             .ConfigureAwait(Surroundings.AnyThread))
         {

@@ -23,38 +23,38 @@ internal sealed class ConfigurationSource
     private bool _isSearching;
 
     /// <param name="configuration">The first configuration.</param>
-    /// <param name="shards">The number of shards.</param>
+    /// <param name="stripes">The number of stripes.</param>
     /// <param name="connect">
-    /// Returns the acceptors of a configuration for a shard, by slot; null for a number that no slot has.
+    /// Returns the acceptors of a configuration for a stripe, by slot; null for a number that no slot has.
     /// </param>
     /// <param name="options">The limits of the queues.</param>
     /// <param name="time">The clock.</param>
     public ConfigurationSource(
         Configuration configuration,
-        int shards,
+        int stripes,
         Func<Configuration, int, IReadOnlyList<IAcceptor?>> connect,
         RegisterClientOptions options,
         TimeProvider time)
     {
         (_current, _connect, _options, _time) = (configuration, connect, options, time);
         _telemetry = RegisterTelemetry.Of(options.HostEnvironment);
-        Shards = [.. Enumerable.Range(0, shards).Select(
-            shard => new Shard(configuration, Connect(configuration, shard), options, time))];
+        Stripes = [.. Enumerable.Range(0, stripes).Select(
+            stripe => new Stripe(configuration, Connect(configuration, stripe), options, time))];
         _telemetry.Configured(configuration.Epoch);
     }
 
     /// <summary>The newest known configuration.</summary>
     public Configuration Current => _current;
 
-    /// <summary>The queues of the acceptors, by shard.</summary>
-    public IReadOnlyList<Shard> Shards { get; }
+    /// <summary>The queues of the acceptors, by stripe.</summary>
+    public IReadOnlyList<Stripe> Stripes { get; }
 
     /// <summary>Returns the queues of some slots, in their order, as far as they are members now.</summary>
     public IEnumerable<AcceptorQueue> QueuesOf(SlotSet slots) =>
-        Shards[0].Queues.Where(one => slots.Contains(one.Slot));
+        Stripes[0].Queues.Where(one => slots.Contains(one.Slot));
 
     /// <summary>Returns true if the reads of any store wait for its disk.</summary>
-    public bool IsAnyCold() => Shards[0].Queues.Any(static one => one.Health is { IsWell: true, Disk.IsCold: true });
+    public bool IsAnyCold() => Stripes[0].Queues.Any(static one => one.Health is { IsWell: true, Disk.IsCold: true });
 
     /// <summary>Uses a configuration from now on, if it is newer. Attempts in flight keep theirs (rule 10).</summary>
     public void Use(Configuration configuration)
@@ -65,9 +65,9 @@ internal sealed class ConfigurationSource
             if (configuration.Epoch > _current.Epoch)
             {
                 // The queues first: from the next line on, proposers use the configuration.
-                for (var shard = 0; shard < Shards.Count; shard++)
+                for (var stripe = 0; stripe < Stripes.Count; stripe++)
                 {
-                    Shards[shard].Use(configuration, Connect(configuration, shard));
+                    Stripes[stripe].Use(configuration, Connect(configuration, stripe));
                 }
 
                 _current = configuration;
@@ -110,7 +110,7 @@ internal sealed class ConfigurationSource
     {
         var known = _current;
         var (answered, differed) = (default(SlotSet), default(SlotSet));
-        await foreach (var exchange in Surroundings.WhenEach(Shards[0].Queues.Select(
+        await foreach (var exchange in Surroundings.WhenEach(Stripes[0].Queues.Select(
             queue => ExchangeAsync(queue, known, cancellationToken))))
         {
             if (await exchange is (var slot, var epoch))
@@ -203,7 +203,7 @@ internal sealed class ConfigurationSource
         }
     }
 
-    private IReadOnlyList<IAcceptor?> Connect(Configuration configuration, int shard) =>
-        [.. _connect(configuration, shard).Select(
+    private IReadOnlyList<IAcceptor?> Connect(Configuration configuration, int stripe) =>
+        [.. _connect(configuration, stripe).Select(
             acceptor => acceptor is null ? null : new IntroducingAcceptor(acceptor, () => _current))];
 }

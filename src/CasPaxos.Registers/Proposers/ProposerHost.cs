@@ -23,10 +23,10 @@ internal sealed class ProposerHost : IReplyTarget, IAdmissionTarget, IThreadPool
     private readonly Lock _gate = new(); // For the mailbox. The rest belongs to the thread that empties it.
     private readonly RegisterKey _key;
     private readonly Proposer _proposer;
-    private readonly Shard _shard;
+    private readonly Stripe _stripe;
     private readonly ProposerHosts _hosts;
     private readonly ConfigurationSource _configurations;
-    private readonly Admission.Place _place;
+    private readonly Admission.Seat _seat;
     private readonly OpenCalls _calls = new();
     private readonly ProposerTimer _timer;
     private readonly TimeProvider _time;
@@ -47,14 +47,14 @@ internal sealed class ProposerHost : IReplyTarget, IAdmissionTarget, IThreadPool
     /// <summary>Makes the host of a register.</summary>
     /// <param name="key">The register.</param>
     /// <param name="make">Makes its proposer with a configuration.</param>
-    /// <param name="shard">The shard of the register.</param>
+    /// <param name="stripe">The stripe of the register.</param>
     /// <param name="hosts">All hosts of the client.</param>
     /// <param name="configurations">The newest configuration.</param>
     /// <param name="time">The clock.</param>
     public ProposerHost(
         RegisterKey key,
         Func<Configuration, Proposer> make,
-        Shard shard,
+        Stripe stripe,
         ProposerHosts hosts,
         ConfigurationSource configurations,
         TimeProvider time)
@@ -63,11 +63,11 @@ internal sealed class ProposerHost : IReplyTarget, IAdmissionTarget, IThreadPool
         _configuration = configurations.Current;
         _key = key;
         _proposer = make(_configuration);
-        _shard = shard;
+        _stripe = stripe;
         _hosts = hosts;
         _time = time;
-        _place = new Admission.Place(this, key);
-        Admission = shard.AdmissionOf(_proposer.Configuration);
+        _seat = new Admission.Seat(this, key);
+        Admission = stripe.AdmissionOf(_proposer.Configuration);
         _timer = new ProposerTimer(hosts.Options, time, this);
     }
 
@@ -269,7 +269,7 @@ internal sealed class ProposerHost : IReplyTarget, IAdmissionTarget, IThreadPool
                 return _proposer.AbandonUnsent(unsent.Ticket, unsent.Reason);
             case Mail.Admitted:
                 // The proposer may have left since, and may be waiting again.
-                return Admission.IsInside(_place) ? Admit() : [];
+                return Admission.IsInside(_seat) ? Admit() : [];
             case Mail.Learned:
                 return []; // The proposer already has the configuration.
             default:
@@ -280,8 +280,8 @@ internal sealed class ProposerHost : IReplyTarget, IAdmissionTarget, IThreadPool
     private IReadOnlyList<Effect> Admit()
     {
         _proposer.TellTime(Ballot.CounterAt(_time.GetUtcNow()));
-        _proposer.HasNearSlot = _shard.HasNearSlot(_proposer.Configuration);
-        _proposer.Distance = _proposer.Statistics.Conflicts > 0 ? _shard.DistanceOf(_proposer.Configuration) : default;
+        _proposer.HasNearSlot = _stripe.HasNearSlot(_proposer.Configuration);
+        _proposer.Distance = _proposer.Statistics.Conflicts > 0 ? _stripe.DistanceOf(_proposer.Configuration) : default;
         return _proposer.Admit(Admission.AttemptDuration);
     }
 
@@ -310,20 +310,20 @@ internal sealed class ProposerHost : IReplyTarget, IAdmissionTarget, IThreadPool
                 case Effect.Send send:
                     _traces?.Began(send);
                     _timer.Sent(send);
-                    _shard.Send(_key, send, this);
+                    _stripe.Send(_key, send, this);
                     break;
                 case Effect.SetTimer set:
                     _timer.Set(set);
                     break;
                 case Effect.RequestAdmission requestAdmission:
-                    Admission = _shard.AdmissionOf(_proposer.Configuration);
+                    Admission = _stripe.AdmissionOf(_proposer.Configuration);
                     _isAdmitted = Admission.Enter(
-                        _place, requestAdmission.Again, RecordBytes, _calls.LatestBytes, _calls.LatestDemand);
+                        _seat, requestAdmission.Again, RecordBytes, _calls.LatestBytes, _calls.LatestDemand);
                     break;
                 case Effect.ReleaseAdmission:
                     _isAdmitted = false;
                     _timer.Stop();
-                    Admission.Leave(_place, RecordBytes);
+                    Admission.Leave(_seat, RecordBytes);
                     break;
                 case Effect.Answer answer:
                     _calls.Answer(answer);
@@ -333,7 +333,7 @@ internal sealed class ProposerHost : IReplyTarget, IAdmissionTarget, IThreadPool
                     _hosts.Alarms.Damaged(_key, damaged.Slot);
                     break;
                 case Effect.NearSlotMissed:
-                    _shard.AvoidNearSlot();
+                    _stripe.AvoidNearSlot();
                     break;
                 case Effect.Contradicted contradicted:
                     _hosts.Alarms.Contradicted(_key, contradicted.Ballot);
@@ -385,7 +385,7 @@ internal sealed class ProposerHost : IReplyTarget, IAdmissionTarget, IThreadPool
 
         _timer.Close();
         Remember(bytes: 0);
-        Admission.Leave(_place, recordBytes: null);
+        Admission.Leave(_seat, recordBytes: null);
         _calls.Fail(exception, left);
     }
 }

@@ -7,9 +7,9 @@ namespace CasPaxos.Registers.Proposers;
 /// <summary>Runs one operation on a proposer of its own, for a caller that must see each message.</summary>
 /// <param name="key">The register.</param>
 /// <param name="proposer">A new proposer.</param>
-/// <param name="shard">The shard of the register.</param>
+/// <param name="stripe">The stripe of the register.</param>
 /// <param name="time">The clock.</param>
-internal sealed class SoleOperation(RegisterKey key, Proposer proposer, Shard shard, TimeProvider time) : IReplyTarget
+internal sealed class SoleOperation(RegisterKey key, Proposer proposer, Stripe stripe, TimeProvider time) : IReplyTarget
 {
     private const long Ticket = 1;
 
@@ -42,7 +42,7 @@ internal sealed class SoleOperation(RegisterKey key, Proposer proposer, Shard sh
                         case Effect.Answer answer:
                             return answer.Outcome;
                         case Effect.Send send when MaySend(send):
-                            shard.Send(key, send, this);
+                            stripe.Send(key, send, this);
                             break;
                         case Effect.Send:
                             Post(() => proposer.Abandon(Ticket, "The operation would have needed another round."));

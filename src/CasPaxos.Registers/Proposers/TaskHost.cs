@@ -11,15 +11,15 @@ internal sealed class TaskHost : IReplyTarget, IDisposable
     private readonly TaskCompletionSource<Effect> _end = new(Surroundings.AsynchronousContinuations);
     private readonly RegisterKey _key;
     private readonly RegisterTask _task;
-    private readonly Shard _shard;
+    private readonly Stripe _stripe;
     private readonly ITimer _timer;
     private long _armed;
 
-    public TaskHost(RegisterKey key, RegisterTask task, Shard shard, TimeProvider time)
+    public TaskHost(RegisterKey key, RegisterTask task, Stripe stripe, TimeProvider time)
     {
         _key = key;
         _task = task;
-        _shard = shard;
+        _stripe = stripe;
         _timer = time.CreateDetachedTimer(
             static host => ((TaskHost)host!).TimerFired(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
@@ -75,7 +75,7 @@ internal sealed class TaskHost : IReplyTarget, IDisposable
             switch (effect)
             {
                 case Effect.Send send:
-                    _shard.Send(_key, send, this);
+                    _stripe.Send(_key, send, this);
                     break;
                 case Effect.Erasure or Effect.Rewrite:
                     _end.TrySetResult(effect);

@@ -60,7 +60,7 @@ internal sealed class PartRegisters(RegisterClient client) : IRegisterClient
     {
         var slots = client.Configuration.For(key).All;
         if (Time.GetTimestamp() < Volatile.Read(ref _erasesAfter)
-            || !client.ShardOf(key).Queues.All(queue => queue.Health.IsWell || !slots.Contains(queue.Slot)))
+            || !client.StripeOf(key).Queues.All(queue => queue.Health.IsWell || !slots.Contains(queue.Slot)))
         {
             return;
         }

@@ -60,7 +60,7 @@ public sealed class GrowthRateTests
         (await HealingRecord.ChangeAsync(client, record => record.FollowRate(view), default)).Rate?.RegistersPerSecond;
 
     private RegisterClient Connect() =>
-        new(First, shards: 1, (members, _) => [.. members.Incarnations.Select(StoreOf)], static _ => 0);
+        new(First, stripes: 1, (members, _) => [.. members.Incarnations.Select(StoreOf)], static _ => 0);
 
     /// <param name="creating">Runs while a new team gets its stores.</param>
     private GrowthRun NewRun(

@@ -88,36 +88,36 @@ public sealed class TeamTests : IAsyncLifetime
     [InlineData(1, 0)]
     [InlineData(0, 3)]
     [Trait("Category", "Slow")]
-    public async Task A_team_without_a_quorum_is_named_and_takes_no_other_silo_out_of_service(int team, int witness)
+    public async Task A_team_without_a_quorum_is_named_and_takes_no_other_silo_out_of_service(int team, int observer)
     {
         await _cluster.ChangeMembersAsync("grow --to 6");
-        await UntilMeasuredAsync(witness, "margin", team, 1);
+        await UntilMeasuredAsync(observer, "margin", team, 1);
         var (own, other) = (await FindKeyAsync(team), await FindKeyAsync(1 - team));
         var (first, slots) = (3 * team, team == 0 ? "0, 1, 2" : "3, 4, 5");
 
         await _cluster.Silos[first].KillAsync();
-        await UntilAsync(witness, "health/ready", HttpStatusCode.OK, $"Shard {team} is degraded: 2 of its replicas");
-        await UntilAsync(witness, "health/may-stop", HttpStatusCode.ServiceUnavailable, $"In shard {team}, 2 of 3");
-        await UntilMeasuredAsync(witness, "margin", team, 0);
+        await UntilAsync(observer, "health/ready", HttpStatusCode.OK, $"Shard {team} is degraded: 2 of its replicas");
+        await UntilAsync(observer, "health/may-stop", HttpStatusCode.ServiceUnavailable, $"In shard {team}, 2 of 3");
+        await UntilMeasuredAsync(observer, "margin", team, 0);
 
         await _cluster.Silos[first + 1].KillAsync();
         var problem = $"Shard {team} has no quorum: 1 of its replicas {slots} serves. 50.0 % of the registers cannot";
-        foreach (var silo in new[] { witness, witness + 1, witness + 2, first + 2 })
+        foreach (var silo in new[] { observer, observer + 1, observer + 2, first + 2 })
         {
             var ready = await UntilAsync(silo, "health/ready", HttpStatusCode.OK, problem, ConsoleCluster.Tenant);
             Assert.Equal("Degraded", $"{JsonNode.Parse(ready)!["status"]}");
             await UntilAsync(silo, "health/live", HttpStatusCode.OK, "true");
         }
 
-        await UntilMeasuredAsync(witness, "margin", team, -1);
-        await UntilMeasuredAsync(witness, "margin", 1 - team, 1);
+        await UntilMeasuredAsync(observer, "margin", team, -1);
+        await UntilMeasuredAsync(observer, "margin", 1 - team, 1);
         var status = team == 0 ? HttpStatusCode.ServiceUnavailable : HttpStatusCode.OK; // Team 0 keeps the members.
-        await UntilAsync(witness, "cluster/status", status, team == 0 ? "is in shard 0" : "(?i)team");
-        Assert.Matches($@"^Degraded: 4 of 6 replicas[\s\S]+{problem}", await UntilTopAsync(witness, exitCode: 4));
+        await UntilAsync(observer, "cluster/status", status, team == 0 ? "is in shard 0" : "(?i)team");
+        Assert.Matches($@"^Degraded: 4 of 6 replicas[\s\S]+{problem}", await UntilTopAsync(observer, exitCode: 4));
 
         // Ready is the right answer only if the silo does serve the registers of the other team.
-        await UntilPutAsync(witness, other, HttpStatusCode.OK);
-        Assert.Contains($"shard {team} ", await UntilPutAsync(witness, own, HttpStatusCode.ServiceUnavailable));
+        await UntilPutAsync(observer, other, HttpStatusCode.OK);
+        Assert.Contains($"shard {team} ", await UntilPutAsync(observer, own, HttpStatusCode.ServiceUnavailable));
     }
 
     private static Task SeesTeamAsync(Visitor visitor, string row) =>

@@ -51,7 +51,7 @@ public sealed class BulkTests
         await Eventually.HoldsAsync(async () => await Record.ExceptionAsync(() => cluster.BallotsAsync(1)) is null
             && cluster.Client.Configurations.IsAnyCold());
 
-        var disks = cluster.Client.Configurations.Shards[0].Queues.Select(static queue => queue.Health.Disk!);
+        var disks = cluster.Client.Configurations.Stripes[0].Queues.Select(static queue => queue.Health.Disk!);
         Assert.Equal(
             [(false, false), (true, true), (false, false)],
             disks.Select(static disk => (disk.IsCold, disk.ScanDebt > TimeSpan.Zero)));

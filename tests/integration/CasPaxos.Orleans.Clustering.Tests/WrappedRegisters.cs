@@ -25,6 +25,6 @@ internal sealed class WrappedRegisters(RegisterHost host, Func<IAcceptor, IAccep
         return ValueTask.CompletedTask;
     }
 
-    protected override IAcceptor Reach(Configuration configuration, int slot, int shard, OpenedSlot store) =>
+    protected override IAcceptor Reach(Configuration configuration, int slot, int stripe, OpenedSlot store) =>
         wrap?.Invoke(store.Acceptor) ?? store.Acceptor;
 }

@@ -29,7 +29,7 @@ internal static class MoveMutants
         new(
             "move-ignores-inner-objects",
             "The proof does not look at the objects in the collections of a state.",
-            new Patch(Graph, "if (left is null or", "if (place.Depth > 2) { return null; } if (left is null or")),
+            new Patch(Graph, "if (left is null or", "if (site.Depth > 2) { return null; } if (left is null or")),
         new(
             "move-trusts-equals",
             "The proof takes two times for the same although their offsets differ.",

@@ -58,7 +58,7 @@ public sealed class QueueOpenerTests
         var queue = new StoredQueue(First, (await log.CreateAsync(metadata)).State);
 
         Assert.Equal([2, 4], queue.Counts);
-        Assert.Equal(new QueuePlace(-27, -108), queue.Checkpoint);
+        Assert.Equal(new QueuePoint(-27, -108), queue.Checkpoint);
         Assert.Equal(new QueueOrigin(0, "b1c3.78.0", default, new(78, 312)), queue.Origin);
         Assert.Equal([new QueueSplit(4, "86b6.9.86410273000", new(9, 36), new(-27, -108))], queue.Splits);
         Assert.Equal((metadata["origin"], metadata["splits"]), ($"{queue.Origin}", $"{queue.Splits[0]}"));

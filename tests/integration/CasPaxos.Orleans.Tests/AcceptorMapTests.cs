@@ -41,9 +41,9 @@ public sealed class AcceptorMapTests
 
         for (var slot = 0; slot < 3; slot++)
         {
-            for (var shard = 0; shard < 20; shard++)
+            for (var stripe = 0; stripe < 20; stripe++)
             {
-                var place = AcceptorMap.Place(new AcceptorAddress(slot, shard), SlotSet.First(3), policy, silos);
+                var place = AcceptorMap.Place(new AcceptorAddress(slot, stripe), SlotSet.First(3), policy, silos);
 
                 Assert.Equal(slot, silos.Single(silo => silo.Address.Equals(place)).Slot);
             }
@@ -56,7 +56,7 @@ public sealed class AcceptorMapTests
         LabelledSilo[] silos = [Silo(1, 0), Silo(2, 0), Silo(3, 0)];
 
         var used = Enumerable.Range(0, 64).Select(
-            shard => AcceptorMap.Place(new AcceptorAddress(0, shard), SlotSet.First(1), Strict, silos)).Distinct();
+            stripe => AcceptorMap.Place(new AcceptorAddress(0, stripe), SlotSet.First(1), Strict, silos)).Distinct();
 
         Assert.Equal(3, used.Count());
     }
@@ -74,10 +74,10 @@ public sealed class AcceptorMapTests
     {
         LabelledSilo[] silos = [Silo(1, 0), Silo(2, null), Silo(3, null), Silo(4, null)];
 
-        for (var shard = 0; shard < 20; shard++)
+        for (var stripe = 0; stripe < 20; stripe++)
         {
             var places = Enumerable.Range(0, 3)
-                .Select(slot => new AcceptorAddress(slot, shard))
+                .Select(slot => new AcceptorAddress(slot, stripe))
                 .Select(address => AcceptorMap.Place(address, SlotSet.First(3), Preferred, silos))
                 .ToList();
 
@@ -103,7 +103,7 @@ public sealed class AcceptorMapTests
     {
         var silos = Enumerable.Range(1, 12).Select(i => Silo(i, i % 4 == 0 ? null : i % 3)).ToArray();
         var acceptors = Enumerable.Range(0, 5).SelectMany(
-            slot => Enumerable.Range(0, 8).Select(shard => new AcceptorAddress(slot, shard))).ToList();
+            slot => Enumerable.Range(0, 8).Select(stripe => new AcceptorAddress(slot, stripe))).ToList();
         var five = SlotSet.First(5);
         var expected = acceptors.ConvertAll(acceptor => AcceptorMap.Place(acceptor, five, Preferred, silos));
 
@@ -122,9 +122,9 @@ public sealed class AcceptorMapTests
         LabelledSilo[] silos = [.. Enumerable.Range(1, 6).Select(i => Silo(i, 0))];
         var gone = silos[3].Address;
 
-        for (var shard = 0; shard < 64; shard++)
+        for (var stripe = 0; stripe < 64; stripe++)
         {
-            var acceptor = new AcceptorAddress(0, shard);
+            var acceptor = new AcceptorAddress(0, stripe);
             var before = AcceptorMap.Place(acceptor, SlotSet.First(1), Strict, silos)!;
             var after = AcceptorMap.Place(
                 acceptor, SlotSet.First(1), Strict, [.. silos.Where(silo => !silo.Address.Equals(gone))]);
@@ -142,10 +142,11 @@ public sealed class AcceptorMapTests
     {
         LabelledSilo[] silos = [Silo(1, first), Silo(2, second), Silo(3, third)];
 
-        for (var shard = 0; shard < 20; shard++)
+        for (var stripe = 0; stripe < 20; stripe++)
         {
             var places = Enumerable.Range(0, 4).Select(slot => AcceptorMap.Place(
-                new AcceptorAddress(slot, shard), new SlotSet(0b0111), new SlotSet(0b1110), Preferred, silos)).ToList();
+                new AcceptorAddress(slot, stripe), new SlotSet(0b0111), new SlotSet(0b1110), Preferred, silos))
+            .ToList();
 
             Assert.Distinct(places[..3]);
             Assert.Distinct(places[1..]);

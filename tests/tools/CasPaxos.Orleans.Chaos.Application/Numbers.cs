@@ -66,8 +66,8 @@ public sealed class StateNumbersGrain([PersistentState("numbers")] IPersistentSt
     }
 }
 
-/// <summary>Tells the witness if its state is not the sum of its events.</summary>
-public sealed class JournaledNumbersGrain(Witness witness)
+/// <summary>Tells the campaign if its state is not the sum of its events.</summary>
+public sealed class JournaledNumbersGrain(Reporter reporter)
     : JournaledGrain<AddedNumbers, NumberAdded>, IJournaledNumbersGrain
 {
     public async Task AddAsync(long number)
@@ -92,7 +92,7 @@ public sealed class JournaledNumbersGrain(Witness witness)
         return state;
     }
 
-    private Task<string> ComplainAsync(string problem) => witness.TellAsync(
+    private Task<string> ComplainAsync(string problem) => reporter.TellAsync(
         Features.Journals,
         $"the state of grain {this.GetPrimaryKeyLong()} has {State.All.Count} numbers, but {problem}");
 }

@@ -13,7 +13,7 @@ var builder = WebApplication.CreateSlimBuilder();
 var settings = builder.Configuration;
 var features = settings["Workloads"]!.Split(' ').ToDictionary(static name => name, Features.Create);
 builder.Logging.SetMinimumLevel(LogLevel.Warning).AddSimpleConsole(log => log.TimestampFormat = "HH:mm:ss ");
-builder.Services.AddSingleton(_ => new Witness(new Uri(settings["Witness"]!)));
+builder.Services.AddSingleton(_ => new Reporter(new Uri(settings["Reporter"]!)));
 builder.UseOrleans(silo =>
 {
     silo.UseCasPaxosCluster(settings.GetSection("CasPaxos:Cluster"))

@@ -32,7 +32,7 @@ public interface IRemindedGrain : IGrainWithIntegerKey
     Task<string[]> ListAsync(bool removes);
 }
 
-public sealed class RemindedGrain(Witness witness) : Grain, IRemindedGrain, IRemindable
+public sealed class RemindedGrain(Reporter reporter) : Grain, IRemindedGrain, IRemindable
 {
     public Task AddAsync(string name) =>
         this.RegisterOrUpdateReminder(name, Timeouts.ReminderPeriod, Timeouts.ReminderPeriod);
@@ -45,5 +45,5 @@ public sealed class RemindedGrain(Witness witness) : Grain, IRemindedGrain, IRem
     }
 
     public Task ReceiveReminder(string reminderName, TickStatus status) =>
-        witness.TellAsync(Features.Reminders, reminderName);
+        reporter.TellAsync(Features.Reminders, reminderName);
 }

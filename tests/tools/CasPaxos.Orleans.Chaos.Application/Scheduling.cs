@@ -48,11 +48,11 @@ internal sealed class Scheduling : IFeature
 
 public interface IJobGrain : IGrainWithStringKey;
 
-public sealed class JobGrain(Witness witness) : Grain, IJobGrain, IDurableJobHandler
+public sealed class JobGrain(Reporter reporter) : Grain, IJobGrain, IDurableJobHandler
 {
     public async Task ExecuteJobAsync(IJobRunContext context, CancellationToken attemptCancellationToken)
     {
-        while (await witness.TellAsync(Features.Jobs, context.Job.Name) == Witness.Linger)
+        while (await reporter.TellAsync(Features.Jobs, context.Job.Name) == Reporter.Linger)
         {
             await Task.Delay(TimeSpan.FromSeconds(2), attemptCancellationToken);
         }

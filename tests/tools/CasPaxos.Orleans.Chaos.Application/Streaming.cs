@@ -63,12 +63,12 @@ public interface IImplicitGrain : IGrainWithStringKey;
 /// <summary>Keeps no token, so that only the provider's checkpoint stands between a crash and a gap.</summary>
 [ImplicitStreamSubscription(Streaming.Namespace)]
 public sealed class ImplicitGrain(
-    Witness witness, ILocalSiloDetails silo, [PersistentState("last")] IPersistentState<long> last)
+    Reporter reporter, ILocalSiloDetails silo, [PersistentState("last")] IPersistentState<long> last)
     : Grain, IImplicitGrain, IStreamSubscriptionObserver
 {
     public override async Task OnActivateAsync(CancellationToken cancellationToken)
     {
-        if (await witness.TellAsync(Features.Streams, this.GetPrimaryKeyString()) == Witness.Leave)
+        if (await reporter.TellAsync(Features.Streams, this.GetPrimaryKeyString()) == Reporter.Leave)
         {
             throw new InvalidDataException("The campaign does not let this consumer activate.");
         }
@@ -82,17 +82,18 @@ public sealed class ImplicitGrain(
         // So an outage stops the consumer, even if it is on the silo of its queue.
         last.State = number;
         await last.WriteStateAsync();
-        var answer = await witness.TellAsync(
+        var answer = await reporter.TellAsync(
             Features.Streams, $"{this.GetPrimaryKeyString()} {Readers.Implicit} {number} {silo.ClusterId}");
-        if (answer == Witness.Leave)
+        if (answer == Reporter.Leave)
         {
             DeactivateOnIdle();
         }
 
         await (answer switch
         {
-            Witness.Throw or Witness.Leave => throw new InvalidDataException("The campaign has broken this consumer."),
-            Witness.Linger => Task.Delay(300),
+            Reporter.Throw or Reporter.Leave =>
+                throw new InvalidDataException("The campaign has broken this consumer."),
+            Reporter.Linger => Task.Delay(300),
             _ => Task.CompletedTask,
         });
     }
@@ -104,7 +105,7 @@ public interface ISubscriberGrain : IGrainWithStringKey
     Task SubscribeAsync();
 }
 
-public sealed class SubscriberGrain(Witness witness, ILocalSiloDetails silo) : Grain, ISubscriberGrain
+public sealed class SubscriberGrain(Reporter reporter, ILocalSiloDetails silo) : Grain, ISubscriberGrain
 {
     private string Reader => this.GetPrimaryKeyString().Split(' ')[0];
 
@@ -135,5 +136,5 @@ public sealed class SubscriberGrain(Witness witness, ILocalSiloDetails silo) : G
     }
 
     private Task ConsumeAsync(long number, StreamSequenceToken? token) =>
-        witness.TellAsync(Features.Streams, $"{Key} {Reader} {number} {silo.ClusterId}");
+        reporter.TellAsync(Features.Streams, $"{Key} {Reader} {number} {silo.ClusterId}");
 }

@@ -69,7 +69,7 @@ public sealed class ColdAdmissionTests
                 .Select(slot => new SlotAvailability(slot, options, time) { Disk = new Disk(IsCold: true) });
             Admission = new Admission(new Cluster().Configuration, [.. slots], options, time);
             _first = new Caller("first", _admitted);
-            Assert.True(Admission.Enter(_first.Place, again: false, recordBytes: null, changeBytes: 1));
+            Assert.True(Admission.Enter(_first.Seat, again: false, recordBytes: null, changeBytes: 1));
             for (var i = 0; i < coldRegisters; i++)
             {
                 Wait($"cold/{i}");
@@ -80,22 +80,22 @@ public sealed class ColdAdmissionTests
 
         public Admission Admission { get; }
 
-        public Admission.Place Wait(string key, int? recordBytes = null)
+        public Admission.Seat Wait(string key, int? recordBytes = null)
         {
-            var place = new Caller(key, _admitted).Place;
-            Assert.False(Admission.Enter(place, again: false, recordBytes, changeBytes: 1));
-            return place;
+            var seat = new Caller(key, _admitted).Seat;
+            Assert.False(Admission.Enter(seat, again: false, recordBytes, changeBytes: 1));
+            return seat;
         }
 
         /// <summary>Ends one attempt after the other, and returns the keys in the order of their turns.</summary>
         public List<string> AdmitAll()
         {
             var keys = new List<string>();
-            Admission.Leave(_first.Place, recordBytes: 1);
+            Admission.Leave(_first.Seat, recordBytes: 1);
             while (_admitted.TryDequeue(out var next))
             {
                 keys.Add(next.Key);
-                Admission.Leave(next.Place, recordBytes: 1);
+                Admission.Leave(next.Seat, recordBytes: 1);
             }
 
             return keys;
@@ -107,11 +107,11 @@ public sealed class ColdAdmissionTests
         private readonly Queue<Caller> _admitted;
 
         public Caller(string key, Queue<Caller> admitted) =>
-            (Key, Place, _admitted) = (key, new Admission.Place(this, new RegisterKey(key)), admitted);
+            (Key, Seat, _admitted) = (key, new Admission.Seat(this, new RegisterKey(key)), admitted);
 
         public string Key { get; }
 
-        public Admission.Place Place { get; }
+        public Admission.Seat Seat { get; }
 
         public void Admitted() => _admitted.Enqueue(this);
     }

@@ -88,7 +88,7 @@ public sealed class InheritedRateTests
         var stores = Balanced.Incarnations.ToDictionary(static id => id, static id => new MemoryAcceptor(id, Balanced));
         stores[added.Incarnation] = new(added.Incarnation);
         var client = new RegisterClient(
-            Balanced, shards: 1, (members, _) => [.. members.Incarnations.Select(id => stores[id])], static _ => 0);
+            Balanced, stripes: 1, (members, _) => [.. members.Incarnations.Select(id => stores[id])], static _ => 0);
         var commands = new MembershipChanges(client, new MembershipOptions()).Commands;
         var begun = await commands.RecordAsync(
             now => now.Begin(Slowly, added, removed: 2), "a test", "begun", default);

@@ -48,7 +48,7 @@ public sealed class InvariantTests
         var outcome = await BreakDuringAsync(client, RegisterClient.NewOperation(new Change.Read()), calls: 3);
 
         Assert.Contains(Admitted, Assert.IsType<Outcome.Unavailable>(outcome).Reason, StringComparison.Ordinal);
-        Assert.Equal((0, 0, 0), client.Configurations.Shards[0].Admission.Load);
+        Assert.Equal((0, 0, 0), client.Configurations.Stripes[0].Admission.Load);
         Assert.IsType<Outcome.Applied>(await client.GetAsync(Key));
     }
 
@@ -60,7 +60,7 @@ public sealed class InvariantTests
         await client.DeleteAsync(Key, created.ETag);
         var counter = client.Microseconds() + 60_000_000; // No acceptor refuses it.
         var eraser = new Eraser(Key, new ProposerId(Guid.NewGuid()), counter, client.Configuration, Patient.Proposer);
-        using var host = new TaskHost(Key, eraser, client.ShardOf(Key), client.Time);
+        using var host = new TaskHost(Key, eraser, client.StripeOf(Key), client.Time);
         var releases = Array.ConvertAll(_cluster.Acceptors, static acceptor => acceptor.Hold());
 
         var erasure = host.RunAsync();

@@ -220,8 +220,8 @@ public sealed partial class MembershipChangesTests
         _lost.Add(_first.Incarnations[2]); // Every quorum now needs the new slot 0.
 
         Assert.Equal(2, CountIn(await sleeper.GetAsync(key)));
-        Assert.NotNull(sleeper.Configurations.Shards[0].Find(user.Configuration, slot: 0));
-        Assert.Null(sleeper.Configurations.Shards[0].Find(_first, slot: 0));
+        Assert.NotNull(sleeper.Configurations.Stripes[0].Find(user.Configuration, slot: 0));
+        Assert.Null(sleeper.Configurations.Stripes[0].Find(_first, slot: 0));
     }
 
     private static long CountIn(Outcome outcome) => long.Parse(
@@ -242,7 +242,7 @@ public sealed partial class MembershipChangesTests
 
     private RegisterClient NewClient(TimeSpan? timeout = null, Configuration? from = null) => new(
         from ?? _first,
-        shards: 1,
+        stripes: 1,
         (configuration, _) => [.. configuration.Members.Select((member, slot) =>
             configuration.All.Contains(slot) ? new Link(this, member.Incarnation) : null)],
         static _ => 0,

@@ -231,8 +231,8 @@ public sealed class RegisterClientTests
         var (silent, well) = (new Cluster(), new Cluster());
         var client = new RegisterClient(
             well.Configuration,
-            shards: 2,
-            (_, shard) => shard == 0 ? silent.Acceptors : well.Acceptors,
+            stripes: 2,
+            (_, stripe) => stripe == 0 ? silent.Acceptors : well.Acceptors,
             key => key.Text.StartsWith("silent", StringComparison.Ordinal) ? 0 : 1,
             catalog: null,
             new RegisterClientOptions { Timeout = TimeSpan.FromMinutes(1) });

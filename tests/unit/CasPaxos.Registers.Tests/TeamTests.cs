@@ -160,7 +160,7 @@ public sealed class TeamTests
 
     private RegisterClient NewClient(TimeSpan? timeout = null) => new(
         _first,
-        shards: 1,
+        stripes: 1,
         (_, _) => [.. _stores],
         static _ => 0,
         options: new RegisterClientOptions { Timeout = timeout ?? TimeSpan.FromMinutes(1) });

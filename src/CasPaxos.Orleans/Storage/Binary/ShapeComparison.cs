@@ -59,10 +59,10 @@ internal sealed class ShapeComparison
         && items?.Select(one => WireValues.TryDecode(one.Content, name)).OfType<IComparable>().Distinct().Count()
             == items?.Count;
 
-    private void Refuse(Place place, string reason) =>
-        Problems.Add(new(MemberProblemKind.Unreadable, NameOf(place.Type), place.Member, reason));
+    private void Refuse(Site site, string reason) =>
+        Problems.Add(new(MemberProblemKind.Unreadable, NameOf(site.Type), site.Member, reason));
 
-    private void RefuseType(Place place, ShapeType stored, ShapeType present)
+    private void RefuseType(Site site, ShapeType stored, ShapeType present)
     {
         var was = stored.Kind switch
         {
@@ -70,48 +70,48 @@ internal sealed class ShapeComparison
             ShapeKind.Collection => "another kind of collection",
             _ => "another type",
         };
-        Refuse(place, $"was stored as {was}, and would not keep its value as {NameOf(present.Runtime!)}. {Retype}");
+        Refuse(site, $"was stored as {was}, and would not keep its value as {NameOf(present.Runtime!)}. {Retype}");
     }
 
-    private void Compare(WireField field, ShapeType declaredThen, ShapeType declaredNow, Place place)
+    private void Compare(WireField field, ShapeType declaredThen, ShapeType declaredNow, Site site)
     {
         RuntimeHelpers.EnsureSufficientExecutionStack();
         if (declaredNow.Kind == ShapeKind.Nullable)
         {
             if (!field.IsNull)
             {
-                Compare(field, declaredThen, declaredNow.Arguments[0], place);
+                Compare(field, declaredThen, declaredNow.Arguments[0], site);
             }
 
             return;
         }
 
         if (declaredNow.Kind == ShapeKind.Unknown
-            || (field.Kind == WireKind.Reference && !MustFollow(field, declaredNow, place)))
+            || (field.Kind == WireKind.Reference && !MustFollow(field, declaredNow, site)))
         {
             return;
         }
 
         var header = field.Content.Type ?? field.Type;
-        var present = Resolve(header, declaredNow, place);
+        var present = Resolve(header, declaredNow, site);
         var stored = Shape.Resolve(header, declaredThen);
         if (stored.Kind == ShapeKind.OneOf)
         {
             stored = UnlinkedTypes.Choose(stored, field.Content, present);
         }
 
-        CompareContent(field.Content, stored, present, place);
+        CompareContent(field.Content, stored, present, site);
     }
 
     /// <summary>Checks a reference, and returns true if its target remains to be compared.</summary>
-    private bool MustFollow(WireField reference, ShapeType declared, Place place)
+    private bool MustFollow(WireField reference, ShapeType declared, Site site)
     {
         var type = declared.Runtime!;
 
         // Memory<T> and its like are structs that are stored like arrays.
         if (type.IsValueType && declared.Name != WireCollection.List)
         {
-            Refuse(place, $"was stored as null or as a shared object, which {NameOf(type)} cannot be. {Retype}");
+            Refuse(site, $"was stored as null or as a shared object, which {NameOf(type)} cannot be. {Retype}");
             return false;
         }
 
@@ -126,7 +126,7 @@ internal sealed class ShapeComparison
                 && (first.Present.Kind == ShapeKind.Members || (actual.IsAssignableTo(typeof(IEnumerable))
                     && reference.Type is null && target.Type is null)))
             {
-                Refuse(place, $"shares its object with a member that now has another type. {Retype}");
+                Refuse(site, $"shares its object with a member that now has another type. {Retype}");
             }
 
             return false;
@@ -136,14 +136,14 @@ internal sealed class ShapeComparison
         if (declared.Kind != ShapeKind.Value && UnknownFields.Count > 0
             && target.Flatten().Exists(one => one != target && one.Type?.Position == one.Position))
         {
-            Refuse(place, "shares its object with a member that this build does not have. Restore that member.");
+            Refuse(site, "shares its object with a member that this build does not have. Restore that member.");
         }
 
         return true;
     }
 
     /// <summary>Returns the type that reads a field. The codecs of final types ignore the type in a header.</summary>
-    private ShapeType Resolve(WireTypeName? header, ShapeType declared, Place place)
+    private ShapeType Resolve(WireTypeName? header, ShapeType declared, Site site)
     {
         var type = declared.Runtime!;
         var isOpen = declared.Kind switch
@@ -164,7 +164,7 @@ internal sealed class ShapeComparison
 
         if (named is null)
         {
-            Refuse(place, $"contains the type '{header.Text}', which this build does not have. Restore the type, " +
+            Refuse(site, $"contains the type '{header.Text}', which this build does not have. Restore the type, " +
                 "with its former name or [Alias].");
             return ShapeType.Unknown;
         }
@@ -173,13 +173,13 @@ internal sealed class ShapeComparison
         if (!named.IsAssignableTo(type) && !named.IsAssignableTo(typeof(IAddressable))
             && !named.IsAssignableTo(typeof(IFieldCodec)) && !named.IsPrimitive)
         {
-            Refuse(place, $"contains a {NameOf(named)}, which is no {NameOf(type)}. {Retype}");
+            Refuse(site, $"contains a {NameOf(named)}, which is no {NameOf(type)}. {Retype}");
         }
 
         return _types.ShapeOf(named).Root;
     }
 
-    private void CompareContent(WireField field, ShapeType stored, ShapeType present, Place place)
+    private void CompareContent(WireField field, ShapeType stored, ShapeType present, Site site)
     {
         switch (present.Kind)
         {
@@ -189,27 +189,27 @@ internal sealed class ShapeComparison
             case ShapeKind.Collection when field.Groups.Count != 1:
             case ShapeKind.Members when field.Kind != WireKind.Fields
                 || stored.Kind is ShapeKind.Value or ShapeKind.Collection:
-                RefuseType(place, stored, present);
+                RefuseType(site, stored, present);
                 break;
             case ShapeKind.Value when ValueChange.IsRenumbered(field, stored, present):
-                Refuse(place, $"has a constant of {present.Runtime!.Name} whose number has changed. Give the " +
+                Refuse(site, $"has a constant of {present.Runtime!.Name} whose number has changed. Give the " +
                     "constants their former numbers.");
                 break;
             case ShapeKind.Collection when Objects.TryAdd(field, (stored, present)):
                 // The codec of a collection writes only the items of a class that derives from it.
                 var items = stored.Groups.Count > 1 ? stored.BaseCollection ?? ShapeType.Unknown : stored;
-                CompareItems(field.Groups[0], items, present, place);
+                CompareItems(field.Groups[0], items, present, site);
                 break;
             case ShapeKind.Members when Objects.TryAdd(field, (stored, present)):
                 // Format 1 has the wrong groups for some types, and the position of a parameter in place of its id.
                 var isReliable = stored.Groups.Count == field.Groups.Count && !(stored.IsFirstFormat
                     && _types.ShapeOf(present.Runtime!).HasNumberedParameters);
-                CompareMembers(field, isReliable ? stored : ShapeType.Unknown, present, place);
+                CompareMembers(field, isReliable ? stored : ShapeType.Unknown, present, site);
                 break;
         }
     }
 
-    private void CompareItems(List<WireField> fields, ShapeType stored, ShapeType present, Place place)
+    private void CompareItems(List<WireField> fields, ShapeType stored, ShapeType present, Site site)
     {
         if (WireCollection.Find(present.Name) is not { } layout)
         {
@@ -223,7 +223,7 @@ internal sealed class ShapeComparison
                 && (former.IsSet || !layout.IsSet || !layout.IsWrapped || AreDistinctValues(items, present)))));
         if (items is null || !isSame)
         {
-            RefuseType(place, stored, present);
+            RefuseType(site, stored, present);
             return;
         }
 
@@ -231,11 +231,11 @@ internal sealed class ShapeComparison
         {
             var argument = index % layout.Arity;
             Compare(
-                item, stored.Arguments.ElementAtOrDefault(argument) ?? stored, present.Arguments[argument], place);
+                item, stored.Arguments.ElementAtOrDefault(argument) ?? stored, present.Arguments[argument], site);
         }
     }
 
-    private void CompareMembers(WireField owner, ShapeType stored, ShapeType present, Place place)
+    private void CompareMembers(WireField owner, ShapeType stored, ShapeType present, Site site)
     {
         if ((owner.Groups.Count != present.Groups.Count && !KeepsPlaces(owner, present))
             || (stored.BaseCollection is not null && present.BaseCollection is null))
@@ -256,13 +256,13 @@ internal sealed class ShapeComparison
             if (index == 0 && present.BaseCollection is { } collection)
             {
                 var former = stored.BaseCollection ?? (stored.Groups is [[_, ..], ..] ? stored : ShapeType.Unknown);
-                CompareItems(group, former, collection, place);
+                CompareItems(group, former, collection, site);
                 continue;
             }
 
             foreach (var field in group)
             {
-                CompareMember(owner, index, field, stored, present, place);
+                CompareMember(owner, index, field, stored, present, site);
             }
         }
     }
@@ -281,7 +281,7 @@ internal sealed class ShapeComparison
         };
 
     private void CompareMember(
-        WireField owner, int group, WireField field, ShapeType stored, ShapeType present, Place outer)
+        WireField owner, int group, WireField field, ShapeType stored, ShapeType present, Site outer)
     {
         var was = stored.Find(group, field.Id) ?? ShapeMember.Unnamed(field.Id);
         var now = present.Find(group, field.Id);
@@ -314,5 +314,5 @@ internal sealed class ShapeComparison
         }
     }
 
-    private readonly record struct Place(Type Type, string Member);
+    private readonly record struct Site(Type Type, string Member);
 }

@@ -19,7 +19,7 @@ internal sealed class JsonComparison(string type, JsonPayload before, JsonPayloa
         var comparison = new JsonComparison(MemberLoss.NameOf(type), before, after);
         try
         {
-            comparison.Compare(before.Root, after.Root, new JsonPlace(type));
+            comparison.Compare(before.Root, after.Root, new JsonSite(type));
             return comparison._losses;
         }
         catch (Exception failure)
@@ -29,7 +29,7 @@ internal sealed class JsonComparison(string type, JsonPayload before, JsonPayloa
         }
     }
 
-    private void Compare(JsonElement stored, JsonElement written, JsonPlace place)
+    private void Compare(JsonElement stored, JsonElement written, JsonSite site)
     {
         RuntimeHelpers.EnsureSufficientExecutionStack();
         (stored, written) = (before.Resolve(stored), after.Resolve(written));
@@ -39,27 +39,27 @@ internal sealed class JsonComparison(string type, JsonPayload before, JsonPayloa
         }
 
         var name = JsonPayload.ClassOf(written);
-        if ((name is null ? place.Contract.FindDerived(written) : JsonContract.FindType(name)) is { } actual)
+        if ((name is null ? site.Contract.FindDerived(written) : JsonContract.FindType(name)) is { } actual)
         {
-            place = place with { Contract = JsonContract.Of(actual) };
+            site = site with { Contract = JsonContract.Of(actual) };
         }
 
         (stored, written) = (JsonPayload.Unwrap(stored), JsonPayload.Unwrap(written));
         switch (stored.ValueKind, written.ValueKind)
         {
             case (JsonValueKind.Object, JsonValueKind.Object):
-                CompareObjects(stored, written, place);
+                CompareObjects(stored, written, site);
                 break;
             case (JsonValueKind.Array, JsonValueKind.Array):
-                CompareArrays([.. stored.EnumerateArray()], [.. written.EnumerateArray()], place);
+                CompareArrays([.. stored.EnumerateArray()], [.. written.EnumerateArray()], site);
                 break;
-            case var _ when !JsonScalars.AreSame(stored, written, place.Contract.Type):
-                Add(JsonScalars.IsDefault(written) ? LossKind.Dropped : LossKind.Changed, place);
+            case var _ when !JsonScalars.AreSame(stored, written, site.Contract.Type):
+                Add(JsonScalars.IsDefault(written) ? LossKind.Dropped : LossKind.Changed, site);
                 break;
         }
     }
 
-    private void CompareObjects(JsonElement stored, JsonElement written, JsonPlace place)
+    private void CompareObjects(JsonElement stored, JsonElement written, JsonSite site)
     {
         var kept = new Dictionary<string, JsonElement>();
         foreach (var property in written.EnumerateObject())
@@ -68,7 +68,7 @@ internal sealed class JsonComparison(string type, JsonPayload before, JsonPayloa
         }
 
         var storedClass = JsonPayload.ClassOf(stored);
-        var hasKeys = place.Contract.ItemType is not null
+        var hasKeys = site.Contract.ItemType is not null
             || (storedClass?.StartsWith("System.Collections.", StringComparison.Ordinal) == true
                 && !storedClass.StartsWith("System.Collections.Generic.KeyValuePair", StringComparison.Ordinal));
         foreach (var property in stored.EnumerateObject())
@@ -79,16 +79,16 @@ internal sealed class JsonComparison(string type, JsonPayload before, JsonPayloa
                 continue;
             }
 
-            var inner = hasKeys ? place.Item : place.Enter(name);
-            var member = hasKeys ? null : place.Contract.Find(name);
+            var inner = hasKeys ? site.Item : site.Enter(name);
+            var member = hasKeys ? null : site.Contract.Find(name);
             var keptName = member is null || kept.ContainsKey(name)
                 ? name
-                : kept.Keys.FirstOrDefault(one => ReferenceEquals(place.Contract.Find(one), member), name);
+                : kept.Keys.FirstOrDefault(one => ReferenceEquals(site.Contract.Find(one), member), name);
             if (kept.TryGetValue(keptName, out var rewritten))
             {
                 Compare(value, rewritten, inner);
             }
-            else if (hasKeys || !(MayBeOmitted(value, member) || place.Contract.IsRemoved(name)))
+            else if (hasKeys || !(MayBeOmitted(value, member) || site.Contract.IsRemoved(name)))
             {
                 Add(LossKind.Dropped, inner);
             }
@@ -101,16 +101,16 @@ internal sealed class JsonComparison(string type, JsonPayload before, JsonPayloa
         || (member is { Type.IsValueType: true } && Nullable.GetUnderlyingType(member.Type) is null
             && JsonScalars.IsDefault(value));
 
-    private void CompareArrays(List<JsonElement> stored, List<JsonElement> written, JsonPlace place)
+    private void CompareArrays(List<JsonElement> stored, List<JsonElement> written, JsonSite site)
     {
         if (stored.Count != written.Count)
         {
-            Add(written is [] ? LossKind.Dropped : LossKind.Changed, place);
+            Add(written is [] ? LossKind.Dropped : LossKind.Changed, site);
             return;
         }
 
-        var item = place.Item;
-        if (place.Contract.IsUnordered)
+        var item = site.Item;
+        if (site.Contract.IsUnordered)
         {
             // Only the members that both sides have can bring the items of two sets into the same order.
             var shared = NamesIn(stored, before).Intersect(NamesIn(written, after)).ToHashSet();
@@ -145,9 +145,9 @@ internal sealed class JsonComparison(string type, JsonPayload before, JsonPayloa
             var scalar => [(path, scalar)],
         };
 
-    private void Add(LossKind kind, JsonPlace place)
+    private void Add(LossKind kind, JsonSite site)
     {
-        var loss = new MemberLoss(place.IsComputed ? LossKind.Recomputed : kind, type, place.Path);
+        var loss = new MemberLoss(site.IsComputed ? LossKind.Recomputed : kind, type, site.Path);
         if (_losses.Count < LossesMax && !_losses.Contains(loss))
         {
             _losses.Add(loss);

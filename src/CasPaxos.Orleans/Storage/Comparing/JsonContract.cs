@@ -142,21 +142,21 @@ internal sealed class JsonContract
 }
 
 /// <summary>Where a JSON value is in its state, and the type as which this build sees it.</summary>
-internal sealed record JsonPlace(JsonContract Contract, JsonPlace? Outer, string Step, bool IsComputed)
+internal sealed record JsonSite(JsonContract Contract, JsonSite? Outer, string Step, bool IsComputed)
 {
     private const int NameLengthMax = 100;
 
-    public JsonPlace(Type root)
+    public JsonSite(Type root)
         : this(JsonContract.Of(root), Outer: null, Step: "", IsComputed: false)
     {
     }
 
     public string Path => MemberLoss.Join(Outer?.Path ?? "", Step);
 
-    public JsonPlace Item => new(JsonContract.Of(Contract.ItemType ?? typeof(object)), this, "[]", IsComputed);
+    public JsonSite Item => new(JsonContract.Of(Contract.ItemType ?? typeof(object)), this, "[]", IsComputed);
 
     /// <summary>Returns the place of an object's property. The path shows its name only if that is no key.</summary>
-    public JsonPlace Enter(string name)
+    public JsonSite Enter(string name)
     {
         if (Contract.ItemType is not null)
         {
@@ -175,13 +175,13 @@ internal sealed record JsonPlace(JsonContract Contract, JsonPlace? Outer, string
         && name.All(static one => char.IsLetterOrDigit(one) || one is '_' or '$' or '<' or '>');
 
     /// <summary>All levels of a tree share one path, so the number of paths does not grow with the data.</summary>
-    private JsonPlace FindOutermostOfType()
+    private JsonSite FindOutermostOfType()
     {
-        for (var place = Outer; place is not null; place = place.Outer)
+        for (var site = Outer; site is not null; site = site.Outer)
         {
-            if (place.Contract == Contract)
+            if (site.Contract == Contract)
             {
-                return place;
+                return site;
             }
         }
 

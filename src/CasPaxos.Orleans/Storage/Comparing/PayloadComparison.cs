@@ -78,7 +78,7 @@ internal static partial class PayloadComparison
     /// <summary>Follows the path in a serializer's exception for as long as it names members of the type.</summary>
     private static string FindMember(Type type, Exception failure)
     {
-        var place = new JsonPlace(type);
+        var site = new JsonSite(type);
         foreach (Match step in PathStep().Matches(PathOf(failure) ?? ""))
         {
             var name = step.Groups["name"].Value;
@@ -87,15 +87,15 @@ internal static partial class PayloadComparison
                 continue;
             }
 
-            if (place.Contract.ItemType is null && place.Contract.Find(name) is null)
+            if (site.Contract.ItemType is null && site.Contract.Find(name) is null)
             {
                 break;
             }
 
-            place = place.Enter(name);
+            site = site.Enter(name);
         }
 
-        return place.Path;
+        return site.Path;
     }
 
     private static string? PathOf(Exception? failure) => failure switch

@@ -38,7 +38,7 @@ internal sealed class PageLoad : IReplyTarget
     {
         var requests =
             page.ConvertAll(row => row.Value is { } value ? load.Offer(row.Key, value, Surroundings.NewGuid()) : null);
-        var well = registers.Configurations.Shards[0].Queues.Where(static queue => queue.Health.IsWell)
+        var well = registers.Configurations.Stripes[0].Queues.Where(static queue => queue.Health.IsWell)
             .Aggregate(default(SlotSet), static (slots, queue) => slots.With(queue.Slot));
         var slots =
             page.Select((row, i) => requests[i] is null ? default : load.Configuration.For(row.Key).All).ToList();
@@ -52,7 +52,7 @@ internal sealed class PageLoad : IReplyTarget
                 foreach (var slot in slots[index])
                 {
                     var send = new Effect.Send(slot, Attempt: index, request!, load.Configuration);
-                    registers.ShardOf(page[index].Key).Send(page[index].Key, send, host);
+                    registers.StripeOf(page[index].Key).Send(page[index].Key, send, host);
                 }
             }
         }

@@ -111,7 +111,7 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
         }
 
         await resting;
-        if (_cluster?.Configurations.Shards[0].Queues.Where(static queue => queue.Health.IsWell)
+        if (_cluster?.Configurations.Stripes[0].Queues.Where(static queue => queue.Health.IsWell)
             .Select(static queue => IJournalSource.Of(queue.Acceptor)).OfType<IJournaledStore>().FirstOrDefault()
             is { } node)
         {
@@ -159,7 +159,7 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
         await Task.Delay(LargePageSize == LargePageMax ? CountAfter : TimeSpan.Zero, time, cancellationToken);
         var pace = new Pace(time, rate < int.MaxValue / CountingSpeed ? rate * CountingSpeed : null);
         pace._shared = _shared;
-        foreach (var queue in registers.Configurations.Shards[0].Queues)
+        foreach (var queue in registers.Configurations.Stripes[0].Queues)
         {
             var request = new ScanRequest(registers.Configuration.Epoch, query.Prefix, query.After, pace.PageSize);
             if (await pace.TryCountAsync(queue.Acceptor, request, cancellationToken) is { } total)

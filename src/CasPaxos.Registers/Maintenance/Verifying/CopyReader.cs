@@ -72,7 +72,7 @@ internal sealed class CopyReader(RegisterClient registers)
             Through = key,
             WithValues = true,
         };
-        var rows = await Task.WhenAll(registers.Configurations.Shards[0].Queues
+        var rows = await Task.WhenAll(registers.Configurations.Stripes[0].Queues
             .Where(queue => answered.Intersect(configuration.Halves[0].Slots).Contains(queue.Slot))
             .Select(async queue =>
             {

@@ -48,7 +48,7 @@ internal sealed class DigestComparer(RegisterClient registers)
     }
 
     private List<IJournaledStore?> FindNodes(Configuration team) => team.Halves[0].Slots.ToList().ConvertAll(
-        slot => IJournalSource.Of(registers.Configurations.Shards[0].Find(team, slot)?.Acceptor));
+        slot => IJournalSource.Of(registers.Configurations.Stripes[0].Find(team, slot)?.Acceptor));
 
     /// <returns>A page that is not plain if the nodes differ.</returns>
     private async Task<PageDigest> AskAsync(Configuration team, ScanRequest request, CancellationToken stop)

@@ -39,7 +39,7 @@ internal sealed class MarkKeeper(
     /// <summary>Asks the other slots whether this one may serve.</summary>
     /// <param name="members">The team of the slot; null if no configuration is known.</param>
     /// <exception cref="AcceptorUnavailableException">The store has lost writes, or does not answer.</exception>
-    public async Task<MarkAdmission> CheckAsync(Configuration? members)
+    public async Task<MarkClearance> CheckAsync(Configuration? members)
     {
         using var first = startStep();
         var server = await records.NameServerAsync(first.Token);
@@ -56,28 +56,28 @@ internal sealed class MarkKeeper(
         // Silos share an opening, so that the marks stay few. But if a slot is absent, this store may be an old copy,
         // and must not reach the marks of the original by raising them. Nor may the original reach those of a copy.
         var opening = answers.IsComplete && !isMoved ? incarnation : ownOpening;
-        var admission = new MarkAdmission(server, opening, members, isMoved, FindWait(members, answers.Team, isMoved));
-        if (admission is { Wait: null, IsMoved: true })
+        var clearance = new MarkClearance(server, opening, members, isMoved, FindWait(members, answers.Team, isMoved));
+        if (clearance is { Wait: null, IsMoved: true })
         {
-            admission = admission with { Wait = await MarkMoveAsync(admission, last.Token) };
+            clearance = clearance with { Wait = await MarkMoveAsync(clearance, last.Token) };
         }
 
-        if (admission.Wait is null && recorded.Value != server)
+        if (clearance.Wait is null && recorded.Value != server)
         {
             using var recording = startStep();
             await recorded.TryReplaceAsync(server, recording.Token); // Another silo may just have done so.
         }
 
-        return admission;
+        return clearance;
     }
 
     /// <summary>Lets enough other slots store a mark that follows all writes so far.</summary>
     /// <exception cref="AcceptorUnavailableException">These writes must not be answered.</exception>
-    public async Task MarkAsync(MarkAdmission admission, CancellationToken deadline)
+    public async Task MarkAsync(MarkClearance clearance, CancellationToken deadline)
     {
-        var mark = await RaiseAsync(admission, deadline);
-        var told = await witnesses.CallAsync(mark, some => Suffice(admission.Members, some), Remember, deadline);
-        if (!Suffice(admission.Members, told.Team))
+        var mark = await RaiseAsync(clearance, deadline);
+        var told = await witnesses.CallAsync(mark, some => Suffice(clearance.Members, some), Remember, deadline);
+        if (!Suffice(clearance.Members, told.Team))
         {
             throw records.Refusal("too few other replicas have stored its mark. Bring them back.");
         }
@@ -85,7 +85,7 @@ internal sealed class MarkKeeper(
 
     /// <summary>Checks, before a batch is answered, that the database is the one that it began with.</summary>
     /// <exception cref="AcceptorUnavailableException">The answers must be withheld.</exception>
-    public async Task ConfirmAsync(MarkAdmission began, CancellationToken deadline)
+    public async Task ConfirmAsync(MarkClearance began, CancellationToken deadline)
     {
         await ReadAsync(deadline);
         await RequireServerAsync(began, deadline);
@@ -126,13 +126,13 @@ internal sealed class MarkKeeper(
 
     /// <summary>Raises the mark of an opening. The mark is durable when it is returned.</summary>
     /// <exception cref="AcceptorUnavailableException">The store has lost writes, or does not answer.</exception>
-    public async Task<OpeningMark> RaiseAsync(MarkAdmission admission, CancellationToken deadline)
+    public async Task<OpeningMark> RaiseAsync(MarkClearance clearance, CancellationToken deadline)
     {
         while (true)
         {
             var record = await ReadAsync(deadline);
-            await RequireServerAsync(admission, deadline); // A standby must not reach a mark that it has lost.
-            var (marks, opening) = (record.Value.Marks, admission.Opening);
+            await RequireServerAsync(clearance, deadline); // A standby must not reach a mark that it has lost.
+            var (marks, opening) = (record.Value.Marks, clearance.Opening);
             var mark = new OpeningMark(opening, marks.Where(own => own.Opening == opening).Sum(own => own.Mark) + 1);
             if (await record.TryReplaceAsync(new(Openings.Hear(marks, mark)), deadline))
             {
@@ -150,12 +150,12 @@ internal sealed class MarkKeeper(
     /// The former server lacks this mark, and sees no move. So each member that it could ask must know the mark.
     /// </summary>
     /// <returns>What the slot still waits for; null if nothing.</returns>
-    private async Task<string?> MarkMoveAsync(MarkAdmission admission, CancellationToken deadline)
+    private async Task<string?> MarkMoveAsync(MarkClearance clearance, CancellationToken deadline)
     {
-        var mark = await RaiseAsync(admission, deadline);
+        var mark = await RaiseAsync(clearance, deadline);
         var told = await witnesses.CallAsync(
-            mark, some => FindUnheard(admission.Members, some).Count == 0, Remember, deadline);
-        return FindUnheard(admission.Members, told.Team) is { Count: > 0 } untold
+            mark, some => FindUnheard(clearance.Members, some).Count == 0, Remember, deadline);
+        return FindUnheard(clearance.Members, told.Team) is { Count: > 0 } untold
             ? "its database is on another server than before, and lacks no write. It may serve when all other " +
                 $"replicas have stored that. Replica {string.Join(" and replica ", untold.ToList())} could not, for " +
                 "example because its database is full or read-only. Repair that. Or run this on the moved database, " +
@@ -175,9 +175,9 @@ internal sealed class MarkKeeper(
         }
     }
 
-    private async Task RequireServerAsync(MarkAdmission admission, CancellationToken deadline)
+    private async Task RequireServerAsync(MarkClearance clearance, CancellationToken deadline)
     {
-        if (await records.NameServerAsync(deadline) != admission.Server)
+        if (await records.NameServerAsync(deadline) != clearance.Server)
         {
             throw records.Refusal("its database has just moved to another server. Try again.");
         }
@@ -210,4 +210,4 @@ internal sealed class MarkKeeper(
 /// <param name="Members">The team of the slot; null if no configuration is known.</param>
 /// <param name="IsMoved">True if the database has last served on another server.</param>
 /// <param name="Wait">What the slot waits for; null if it may serve.</param>
-internal sealed record MarkAdmission(string Server, Guid Opening, Configuration? Members, bool IsMoved, string? Wait);
+internal sealed record MarkClearance(string Server, Guid Opening, Configuration? Members, bool IsMoved, string? Wait);

@@ -28,7 +28,7 @@ internal sealed class SimulatedDatabase(Head first, TimeProvider time, Simulatio
 
     public Connection Connect() => new(this, _starts);
 
-    /// <summary>Restarts the server. Its admission gives the head a new generation.</summary>
+    /// <summary>Restarts the server. Its clearance gives the head a new generation.</summary>
     public void Crash()
     {
         Versions[(Durable + 1)..].ForEach(static version => version.IsLost = true);

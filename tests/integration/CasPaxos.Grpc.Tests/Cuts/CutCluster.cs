@@ -127,7 +127,7 @@ internal sealed class CutCluster : IAsyncDisposable
         _opened.Add(cluster);
         Client = new RegisterClient(
             configuration,
-            shards: 1,
+            stripes: 1,
             (members, _) => [.. cluster.Open(members).Select(static slot => slot?.Acceptor)],
             static _ => 0,
             options: new RegisterClientOptions { Timeout = TimeSpan.FromMinutes(1) });
@@ -173,7 +173,8 @@ internal sealed class CutCluster : IAsyncDisposable
 
     public string FolderOf(int slot) => _folder.PathOf($"{slot}");
 
-    public IAcceptor AcceptorOf(int slot) => Client.Configurations.Shards[0].Find(Client.Configuration, slot)!.Acceptor;
+    public IAcceptor AcceptorOf(int slot) =>
+        Client.Configurations.Stripes[0].Find(Client.Configuration, slot)!.Acceptor;
 
     public ISnapshotStore SnapshotsOf(int slot) => ((ISnapshotSource)AcceptorOf(slot)).Snapshots!;
 

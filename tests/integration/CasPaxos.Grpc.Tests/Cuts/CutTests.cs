@@ -74,7 +74,7 @@ public sealed class CutTests
         new Random(1).NextBytes(value);
         await cluster.ApplyAsync("a", new Change.Put(value));
         await cluster.PutAsync("b", "small");
-        var scans = await Task.WhenAll(cluster.Client.Configurations.Shards[0].Queues.Select(static queue =>
+        var scans = await Task.WhenAll(cluster.Client.Configurations.Stripes[0].Queues.Select(static queue =>
             queue.Acceptor.ScanAsync(new ScanRequest(1, "a", null, 1) { WithValues = true }, default)));
         await using var cut = await Cut.TakeAsync(cluster.Client, default);
 

@@ -13,7 +13,7 @@ internal sealed class EventRun : IAsyncDisposable
         new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(8) };
 
     private readonly Timeline _timeline = new();
-    private readonly WebApplication _witness;
+    private readonly WebApplication _server;
     private readonly EventOperator _commands;
     private readonly List<Workload> _workloads;
     private readonly ArchiveLoad? _archive;
@@ -24,7 +24,7 @@ internal sealed class EventRun : IAsyncDisposable
     {
         var url = $"http://{network?.Host ?? IPAddress.Loopback}:{FreePorts.Next()}";
         string[] features = cold > 0 ? [.. workloads, Application.Features.Archive] : workloads;
-        Cluster = new(network, new() { ["Witness"] = url, ["Workloads"] = string.Join(' ', features) })
+        Cluster = new(network, new() { ["Reporter"] = url, ["Workloads"] = string.Join(' ', features) })
         {
             Patience = patience,
         };
@@ -32,7 +32,7 @@ internal sealed class EventRun : IAsyncDisposable
         _archive = cold > 0 ? new(Cluster, _http, cold) : null;
         _workloads = [.. workloads.Select(name => Workload.Create(new Silos(Cluster, _http, name), _timeline))];
         _workloads.OfType<JobWorkload>().ToList().ForEach(jobs => jobs.ResumeAsync = _commands.ResumeJobsAsync);
-        _witness = WitnessServer.Create(url, (name, text) => _workloads.Single(one => one.Name == name).Observe(text));
+        _server = ReportServer.Create(url, (name, text) => _workloads.Single(one => one.Name == name).Observe(text));
     }
 
     public EventCluster Cluster { get; }
@@ -42,7 +42,7 @@ internal sealed class EventRun : IAsyncDisposable
     /// <param name="rounds">All rounds that may follow. Only the first can be an upgrade.</param>
     public async Task StartAsync(IReadOnlyList<Round> rounds, int teams)
     {
-        await _witness.StartAsync();
+        await _server.StartAsync();
         await Cluster.AddCloudDisksAsync(_archive is null ? 0 : teams);
         await Cluster.StartAsync(
             rounds[0].Has(Incident.Upgrade)
@@ -113,7 +113,7 @@ internal sealed class EventRun : IAsyncDisposable
         await (_handOvers?.DisposeAsync() ?? ValueTask.CompletedTask);
         await _commands.DisposeAsync();
         await Cluster.DisposeAsync();
-        await _witness.DisposeAsync();
+        await _server.DisposeAsync();
         _http.Dispose();
     }
 

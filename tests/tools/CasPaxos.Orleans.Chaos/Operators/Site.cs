@@ -28,7 +28,7 @@ internal sealed partial class Site : IAsyncDisposable
         new Dictionary<string, string>
         {
             ["Workloads"] = $"{Features.States} {Features.Journals} {Features.Baskets} {Features.Streams}",
-            ["Witness"] = $"http://127.0.0.1:{FreePorts.Next()}", // A grain that complains fails its call.
+            ["Reporter"] = $"http://127.0.0.1:{FreePorts.Next()}", // A grain that complains fails its call.
             ["Silo:KeepsTimeouts"] = "true",
         })
     {

@@ -19,8 +19,8 @@ internal static class SoakRun
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         var (load, samples) = (new SoakLoad(cluster, http, rate), new SoakSamples(cluster, http));
         var cold = stored > 0 ? new ColdSoak(cluster, http, stored) : null;
-        await using var witness = WitnessServer.Create(settings["Witness"], load.Observe);
-        await witness.StartAsync();
+        await using var server = ReportServer.Create(settings["Reporter"], load.Observe);
+        await server.StartAsync();
         plot.Directory!.Create();
         EventRun.Report($"The curves are in {plot.FullName}. After a problem, the logs stay in {cluster.Folder}.");
         List<string> problems = [];
@@ -97,7 +97,7 @@ internal static class SoakRun
     private static Dictionary<string, string> SettingsFor(TimeSpan duration) => CampaignDefaults.Drop(
         new()
         {
-            ["Witness"] = $"http://127.0.0.1:{FreePorts.Next()}",
+            ["Reporter"] = $"http://127.0.0.1:{FreePorts.Next()}",
             ["Workloads"] = string.Join(' ', SoakLoad.Workloads.Append(Application.Features.Archive)),
             ["Silo:KeepsTimeouts"] = "true",
             ["Service:TombstoneAge"] = $"{duration / 20}",

@@ -50,7 +50,7 @@ internal sealed class JudgedClient
 
     public ClientProcess Process { get; }
 
-    private Admission Admission => _client.Configurations.Shards[0].Admission;
+    private Admission Admission => _client.Configurations.Stripes[0].Admission;
 
     /// <summary>Returns the options of a silo. None of them may depend on the memory of this machine.</summary>
     public static RegisterClientOptions OptionsFor(long memoryBytes, bool hasGrains)

@@ -44,9 +44,9 @@ internal sealed class ClusterProcess(Cluster cluster, string name)
 
         _client = new(cluster.World, name, Process, () => new(
             _opened.Configuration,
-            shards: 1,
+            stripes: 1,
             (configuration, _) => [.. _opened.Open(configuration).Select(static IAcceptor? (slot) => slot?.Acceptor)],
-            shardOf: static _ => 0,
+            stripeOf: static _ => 0,
             options: cluster.Options));
         _following = Registers.Configurations.Follow();
     }

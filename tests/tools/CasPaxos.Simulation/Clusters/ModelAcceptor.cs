@@ -40,11 +40,11 @@ internal class ModelAcceptor : IAcceptor, ISlotWitness, IDisposable
 {
     private static readonly TimeSpan WitnessPatience = TimeSpan.FromSeconds(2.5);
 
-    /// <summary>Set in the flow of an admission, and not in that which carries marks.</summary>
+    /// <summary>Set in the flow of a clearance, and not in that which carries marks.</summary>
     private readonly AsyncLocal<Hearing?> _hearing = new();
 
     private readonly SlotMarks _marks;
-    private Task? _admission;
+    private Task? _clearance;
     private Guid? _admitted;
     private bool _isDisposed;
 
@@ -166,7 +166,7 @@ internal class ModelAcceptor : IAcceptor, ISlotWitness, IDisposable
         ObjectDisposedException.ThrowIf(_isDisposed, this);
         while (_admitted is null)
         {
-            await (_admission = _admission is { IsCompleted: false } ? _admission : ConnectAsync());
+            await (_clearance = _clearance is { IsCompleted: false } ? _clearance : ConnectAsync());
         }
 
         return _admitted.Value;

@@ -6,7 +6,7 @@ namespace CasPaxos.Simulation.Clusters;
 /// <summary>The marks of a store, over a connection to one opening of its server.</summary>
 /// <param name="seat">The store.</param>
 /// <param name="opening">The opening.</param>
-/// <param name="hearing">Null outside of an admission.</param>
+/// <param name="hearing">Null outside of a clearance.</param>
 internal sealed class ModelMarks(SlotSeat seat, Guid opening, Hearing? hearing = null) : IMarkedStore
 {
     private ModelServer Server => seat.Server;

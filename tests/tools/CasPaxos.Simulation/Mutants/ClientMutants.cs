@@ -60,7 +60,7 @@ internal static class ClientMutants
         new(
             "short-timeout-keeps-order",
             "With a short timeout, the turns go to activations whose calls can no longer end in time.",
-            new Patch(Backlog, "Math.Min(1, place.Timeout / Deadline.BusyMax ?? 1)", "1.0"))
+            new Patch(Backlog, "Math.Min(1, seat.Timeout / Deadline.BusyMax ?? 1)", "1.0"))
         {
             From = 153_286,
         },
@@ -94,8 +94,8 @@ internal static class ClientMutants
             "An attempt that has not learned the size of its record never gives its bytes back.",
             new Patch(
                 "client/Admission.cs",
-                "_insideBytes -= place.Bytes;",
-                "_insideBytes -= recordBytes is null ? place.Bytes - 1 : place.Bytes;")),
+                "_insideBytes -= seat.Bytes;",
+                "_insideBytes -= recordBytes is null ? seat.Bytes - 1 : seat.Bytes;")),
         new(
             "retired-host-keeps-its-timer",
             "The timer of a forgotten proposer is never disposed.",

@@ -80,7 +80,7 @@ internal static class ClusterMutants
         new(
             "marks-untold",
             "A write is answered although no other replica has stored its mark.",
-            new Patch(Keeper, "if (!Suffice(admission.Members, told.Team))", "if (false)"))
+            new Patch(Keeper, "if (!Suffice(clearance.Members, told.Team))", "if (false)"))
         {
             From = 330,
         },
@@ -99,7 +99,7 @@ internal static class ClusterMutants
         new(
             "marks-raised-on-standby",
             "A silo that has not seen the failover raises the standby's mark up to the lost one.",
-            new Patch(Keeper, "await RequireServerAsync(admission, deadline);", ""))
+            new Patch(Keeper, "await RequireServerAsync(clearance, deadline);", ""))
         {
             From = 300,
         },

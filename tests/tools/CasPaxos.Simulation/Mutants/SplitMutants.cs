@@ -25,7 +25,7 @@ internal static class SplitMutants
             new Patch(
                 Opener,
                 "await _family.FindNeededAsync(heir, cancellationToken)",
-                "new QueuePlace(heir.Log.Next, heir.Log.NextOffset)")),
+                "new QueuePoint(heir.Log.Next, heir.Log.NextOffset)")),
         Of(
             "stream-heir-renumbers",
             "Inherited entries get new numbers, so that saved tokens name other events.",

@@ -24,7 +24,7 @@ internal sealed class JobWorkload(Silos silos, Timeline timeline) : Workload(sil
         if (_isHolding)
         {
             Interlocked.Increment(ref _holds);
-            return Witness.Linger;
+            return Reporter.Linger;
         }
 
         _runs.AddOrUpdate(Features.Parse(text), Sighting.After(null), static (_, seen) => Sighting.After(seen));

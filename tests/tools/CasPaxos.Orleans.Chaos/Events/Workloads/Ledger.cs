@@ -58,7 +58,7 @@ internal sealed class Timeline
         && seen.First > rollback.Backup.Ended && seen.Last < rollback.Change.Began);
 }
 
-/// <summary>When the witness first and last heard of a number.</summary>
+/// <summary>When the campaign first and last heard of a number.</summary>
 internal sealed record Sighting(long First, long Last, int Times)
 {
     public static Sighting After(Sighting? earlier) =>

@@ -45,7 +45,7 @@ internal sealed class StreamWorkload(Silos silos, Timeline timeline) : Workload(
         var isImplicit = words is [_] or [_, Readers.Implicit, ..];
         if (isImplicit && CannotActivate && writer is 0 or 1)
         {
-            return Witness.Leave;
+            return Reporter.Leave;
         }
 
         if (words is not [var stream, var reader, var number, var cluster])
@@ -55,7 +55,7 @@ internal sealed class StreamWorkload(Silos silos, Timeline timeline) : Workload(
 
         if (isImplicit && Throws && writer is 2 or 3)
         {
-            return Witness.Throw;
+            return Reporter.Throw;
         }
 
         _seen.AddOrUpdate(
@@ -65,7 +65,7 @@ internal sealed class StreamWorkload(Silos silos, Timeline timeline) : Workload(
             (cluster, 0),
             (_, last) => (cluster, last.Changes + (last.Cluster == cluster ? 0 : 1)));
 
-        return _hasBacklog && writer % 2 == 1 ? Witness.Linger : "";
+        return _hasBacklog && writer % 2 == 1 ? Reporter.Linger : "";
     }
 
     public override async Task<string> CheckAsync()

@@ -75,7 +75,7 @@ internal abstract class Workload(Silos silos, Timeline timeline, int writers, in
         Entries.Where(one => one.IsAcknowledged && NeedsQuorum(one) && timeline.LackedQuorum(one))
             .Select(static one => one.Number)));
 
-    /// <summary>A grain has called <see cref="Witness.TellAsync"/>. Calls are concurrent.</summary>
+    /// <summary>A grain has called <see cref="Reporter.TellAsync"/>. Calls are concurrent.</summary>
     public virtual string Observe(string text)
     {
         Problems.Enqueue(text);

@@ -27,7 +27,7 @@ internal sealed class StorageAcceptor : IAcceptor, IDisposable
         IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken)
     {
         var (writes, due) = (batch[0].Request is not AcceptorRequest.Read, _ledger.DueAt(Server));
-        var admission = await _opening.AdmitAsync(cancellationToken);
+        var clearance = await _opening.AdmitAsync(cancellationToken);
         using var deadline = RunningTime.Limit(StepMax, cancellationToken);
         var (before, replies, after) = await _storage.CallAsync(
             "Batch",
@@ -35,7 +35,7 @@ internal sealed class StorageAcceptor : IAcceptor, IDisposable
                 ? throw Server.Refusal("it is read-only.")
                 : (Server.Disk, Server.Decide(batch), Server.Disk),
             deadline.Token);
-        await _opening.ConfirmAsync(admission, writes, deadline.Token);
+        await _opening.ConfirmAsync(clearance, writes, deadline.Token);
         _ledger.Note(new(Server, _seat.Link.Process, writes, before, after), due);
         return replies;
     }

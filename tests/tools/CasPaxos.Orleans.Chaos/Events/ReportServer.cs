@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging;
 
 namespace CasPaxos.Orleans.Chaos;
 
-/// <summary>The campaign's side of <see cref="Application.Witness"/>.</summary>
-internal static class WitnessServer
+/// <summary>The campaign's side of <see cref="Application.Reporter"/>.</summary>
+internal static class ReportServer
 {
     /// <param name="observe">Gets the name of a workload and a grain's text, and returns the answer.</param>
     public static WebApplication Create(string url, Func<string, string, string> observe)

@@ -7,10 +7,10 @@ using CasPaxos.Registers.Acceptors;
 namespace CasPaxos.Registers.Proposers;
 
 /// <summary>
-/// A shard of the registers: its queue at each acceptor, and the admission for its attempts. The acceptors change with
+/// A stripe of the registers: its queue at each acceptor, and the admission for its attempts. The acceptors change with
 /// the configuration. Safe for concurrent use.
 /// </summary>
-internal sealed class Shard
+internal sealed class Stripe
 {
     private readonly RegisterClientOptions _options;
     private readonly TimeProvider _time;
@@ -19,7 +19,7 @@ internal sealed class Shard
     private volatile ImmutableDictionary<Holder, Admission> _others = ImmutableDictionary<Holder, Admission>.Empty;
     private long _avoidedUntil;
 
-    public Shard(
+    public Stripe(
         Configuration configuration,
         IReadOnlyList<IAcceptor?> acceptors,
         RegisterClientOptions options,

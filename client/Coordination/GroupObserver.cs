@@ -7,7 +7,7 @@ namespace CasPaxos.Client;
 /// programs take a second one as an order to abort their clean-up. A signal does not show its target. So an idle
 /// <c>cat</c> in the group blocks the signals, and Linux shows which of them wait for it.
 /// </summary>
-internal sealed class GroupWitness : IDisposable
+internal sealed class GroupObserver : IDisposable
 {
     private const string Field = "ShdPnd:";
 
@@ -16,7 +16,7 @@ internal sealed class GroupWitness : IDisposable
     private ulong _unclaimed;
     private ulong _ever;
 
-    public GroupWitness(int group) => (_group, _process) = (group, Start(group));
+    public GroupObserver(int group) => (_group, _process) = (group, Start(group));
 
     /// <summary>True if the group has got the signal since the last call for it.</summary>
     public bool Claim(int signal)
@@ -34,7 +34,7 @@ internal sealed class GroupWitness : IDisposable
         return (before & bit) != 0;
     }
 
-    /// <summary>True if the group has got the signal at any time before this witness was disposed.</summary>
+    /// <summary>True if the group has got the signal at any time before this observer was disposed.</summary>
     public bool HasSeen(int signal) => (_ever & (1UL << (signal - 1))) != 0;
 
     public void Dispose()

@@ -1,7 +1,7 @@
 namespace CasPaxos.Grpc.Serving;
 
 /// <summary>Admits one event per second, and counts the others.</summary>
-internal sealed class Pace(TimeProvider time)
+internal sealed class LogThrottle(TimeProvider time)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 

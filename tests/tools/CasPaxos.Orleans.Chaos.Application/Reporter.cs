@@ -1,7 +1,7 @@
 namespace CasPaxos.Orleans.Chaos.Application;
 
 /// <summary>Lets grains tell the campaign what they see. No fault of the silos can lose or reorder that.</summary>
-public sealed class Witness(Uri campaign) : IDisposable
+public sealed class Reporter(Uri campaign) : IDisposable
 {
     /// <summary>The answer that makes a consumer throw.</summary>
     public const string Throw = "throw";
