@@ -87,7 +87,7 @@ internal sealed class SlotLabels(RegisterHost host, IOptions<CasPaxosOptions> op
 
     private Known Find(SlotView? view)
     {
-        string?[] members = view is null ? _addresses.Value : [.. AddressesOf(view)];
+        string?[] members = view is null ? [.. _addresses.Value] : [.. AddressesOf(view)];
         var known = new Known(view, [], FindSuccessors(_addresses.Value, members));
         foreach (var (slot, address) in members.Index())
         {
