@@ -24,7 +24,7 @@ public sealed class AcceptorMapTests
     [Fact]
     public void A_database_that_has_joined_takes_the_label_of_the_one_that_the_options_still_name()
     {
-        string[] members = [null, "db:b", "db:c", "db:d"];
+        string?[] members = [null, "db:b", "db:c", "db:d"];
 
         Assert.Equal([new("0", 3)], SlotLabels.FindSuccessors(["db:a", "db:b", "db:c"], members));
         Assert.Empty(SlotLabels.FindSuccessors(["db:d", "db:b", "db:c"], members));
