@@ -44,7 +44,7 @@ internal sealed class Backlog(TimeProvider time)
     /// A longer backlog of activations is an overload. A shorter limit would fail calls that the order of arrival
     /// answers within 15 s. A short timeout shortens this and the next two times in proportion.
     /// </summary>
-    public static readonly TimeSpan BacklogMax = TimeSpan.FromSeconds(18);
+    public static readonly TimeSpan BacklogMax = TimeSpan.FromSeconds(19);
 
     /// <summary>The rate of service is an average over about this time. A shorter wait says too little.</summary>
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(6);

@@ -14,9 +14,10 @@ internal sealed class LoadJudge(ClientWorld world, Mix mix, List<SiloCall> calls
 
     /// <summary>
     /// After an overload, its late activations are gone within 30 s, and the rest within 15 s more. The second grain of
-    /// a late call can wait for 30 s too.
+    /// a late call can wait for 30 s too. The line for memory knows no second grains, so these waits can be used up
+    /// before the call is served.
     /// </summary>
-    private double RecoverySeconds => mix.TwoGrainShare > 0 ? 60 : 45;
+    private double RecoverySeconds => mix.TwoGrainShare == 0 ? 45 : mix.HasSmallHeap ? 60 + NormalSeconds : 60;
 
     /// <summary>Returns the answered visits of an overload, over those that the stores could have served.</summary>
     public static double GoodputOf(Mix mix, List<SiloCall> calls) =>

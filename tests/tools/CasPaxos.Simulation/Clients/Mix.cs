@@ -18,6 +18,8 @@ internal sealed record Mix(WorkloadKind Kind, StoreCosts Costs, int AttemptsMax)
 {
     public long MemoryBytes { get; init; } = 8L << 30;
 
+    public bool HasSmallHeap => MemoryBytes < 8L << 30;
+
     /// <summary>The fixed limit of the grain storage; null for its default.</summary>
     public double? Timeout { get; init; }
 
