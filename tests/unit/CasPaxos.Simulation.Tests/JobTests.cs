@@ -35,6 +35,10 @@ public sealed class JobTests
         Assert.Null(ClientRun.Run(ClusterRun.FirstSeedOf("Jobs") + 1021).Violation);
 
     [Fact]
+    public void A_repair_keeps_a_creation_that_only_one_store_has_accepted() =>
+        Assert.Null(ClientRun.Run(ClusterRun.FirstSeedOf("Shards") + 30_850).Violation);
+
+    [Fact]
     public void A_failed_assertion_is_a_violation_although_nobody_throws()
     {
         var world = new ClientWorld(seed: 1);
