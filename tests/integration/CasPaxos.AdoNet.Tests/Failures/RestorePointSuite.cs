@@ -15,6 +15,9 @@ namespace CasPaxos.AdoNet.Tests.Failures;
 /// <summary>A continuous backup and a follower on three databases, with and without their change logs.</summary>
 public abstract class RestorePointSuite(FailingServers servers) : FailureSuite(servers)
 {
+    private static readonly ChainSettings Settings =
+        new(TimeSpan.FromSeconds(1), TimeSpan.FromDays(1), TimeSpan.FromDays(1), Rate: 100_000, () => null);
+
     private readonly ConcurrentDictionary<string, string> _acknowledged = [];
     private readonly ConcurrentQueue<string> _warnings = [];
     private OpenedCluster _cluster = null!;
@@ -91,6 +94,9 @@ public abstract class RestorePointSuite(FailingServers servers) : FailureSuite(s
         var before = keeper.State.BaseAt;
 
         await Admin.Server.KillAsync();
+
+        // A missed answer does not end a chain. Only an increment that fails does.
+        Assert.True(await new ChainWriter(_registers, _store, Settings).HasJournalsAsync(isGrowing: true, default));
         await Eventually.HoldsAsync(async () => await TryStepAsync(keeper) && keeper.State.BaseAt != before);
         await Eventually.HoldsAsync(() => TryStepAsync(keeper));
 
@@ -172,8 +178,7 @@ public abstract class RestorePointSuite(FailingServers servers) : FailureSuite(s
             _cluster.Configuration, [.. _cluster.Slots.Select(one => one.Acceptor)], null, PatientOptions.Client);
         _store = Scope.AddClient(new ChainStore(new FolderStorage(Scope.NewFolder())));
         await SetAsync(isWanted: true);
-        var day = TimeSpan.FromDays(1);
-        return new(_registers, _store, new(TimeSpan.FromSeconds(1), day, day, Rate: 100_000, () => null), new())
+        return new(_registers, _store, Settings, new())
         {
             Warn = (warning, _) => _warnings.Enqueue(warning),
         };

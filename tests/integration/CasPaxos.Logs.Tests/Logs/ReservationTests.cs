@@ -1,6 +1,9 @@
 using CasPaxos.Changes;
 using CasPaxos.Logs.Rules;
+using CasPaxos.Logs.Storage;
+using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
+using CasPaxos.Registers.Roots;
 using CasPaxos.Roots;
 using CasPaxos.Testing;
 using static CasPaxos.Logs.Tests.Logs.MemoryLogs;
@@ -51,6 +54,28 @@ public sealed class ReservationTests
         }
 
         Assert.Equal(Numbers(0, 11), await TextsAsync(_cluster.Open()));
+    }
+
+    [Fact]
+    public async Task The_uploads_of_a_queue_leave_room_for_other_large_values()
+    {
+        var held = new HeldRegisters(PartStore.Of(_cluster.Registers).Registers, PartKeys.StemOf(LogKeys.Of("queue")));
+        var parts = new PartStore(_cluster.Registers, held);
+        var queue = await Open("queue", new() { ReservesUploads = true }).TakeOverAsync();
+        var other = await Open("other", new()).TakeOverAsync();
+        var uploading = queue.AppendAsync(Numbered(0, bytes: 900_000));
+        await Eventually.HoldsAsync(() => Task.FromResult(held.Waiting == ReservationRules.ChunksMax));
+
+        await other.AppendAsync(Numbered(0, bytes: 900_000)).WaitAsync(TimeSpan.FromMinutes(1));
+
+        Assert.False(uploading.IsCompleted);
+        held.Release();
+        await uploading;
+        Assert.Equal(["0"], await TextsAsync(_cluster.Open("queue")));
+
+        Log Open(string name, LogOptions options) => new LogClient(
+            new LogContext(_cluster.Registers, parts, options, TaskScheduler.Default, Guid.NewGuid), coordinator: null)
+            .GetLog(name);
     }
 
     [Fact]
@@ -140,6 +165,39 @@ public sealed class ReservationTests
 
     private async Task<int> CountChunksAsync() => (await PartsAsync(_cluster.Registers, _log))
         .Count(key => PartKeys.TryParse(key, out var part, out _) && part.Id == Root.ChunkId);
+
+    /// <summary>Holds the operations on keys with a prefix until they are released.</summary>
+    private sealed class HeldRegisters(IRegisterClient registers, string prefix) : IRegisterClient
+    {
+        private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private int _waiting;
+
+        public TimeProvider Time => registers.Time;
+
+        public int Waiting => Volatile.Read(ref _waiting);
+
+        public void Release() => _released.SetResult();
+
+        public async Task<Outcome> ExecuteAsync(
+            RegisterKey key, Operation operation, TimeSpan? timeout, CancellationToken cancellationToken = default)
+        {
+            if (key.Text.StartsWith(prefix, StringComparison.Ordinal))
+            {
+                Interlocked.Increment(ref _waiting);
+                await _released.Task;
+            }
+
+            return await registers.ExecuteAsync(key, operation, timeout, cancellationToken);
+        }
+
+        public Task<Outcome> ReadPossiblyStaleAsync(RegisterKey key, CancellationToken cancellationToken = default) =>
+            registers.ReadPossiblyStaleAsync(key, cancellationToken);
+
+        public Task<RegisterPage> ListAsync(ListQuery query, CancellationToken cancellationToken = default) =>
+            registers.ListAsync(query, cancellationToken);
+
+        public Exception ToException(RegisterKey key, Outcome outcome) => registers.ToException(key, outcome);
+    }
 
     /// <summary>Its timers are real, but only a test changes the time of day.</summary>
     private sealed class Calendar : TimeProvider
