@@ -153,7 +153,8 @@ internal sealed class SiloEviction(AdminCluster cluster, string? serviceId, stri
         {
             throw AdminException.Refuse(obstacle == EvictionObstacle.Quorum
                 ? "A quorum needs the node of this silo. Bring the other nodes back first."
-                : "A third of the silos, or 20, were evicted in the last five minutes. Start them again first.");
+                : $"A third of the silos, or {EvictionRules.MassCount}, were evicted in the last five minutes. " +
+                    "Start them again first.");
         }
     }
 }

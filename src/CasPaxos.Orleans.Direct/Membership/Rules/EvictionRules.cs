@@ -22,7 +22,7 @@ internal static class EvictionRules
     public static readonly TimeSpan MassWindow = TimeSpan.FromMinutes(5);
 
     /// <summary>Orleans keeps only 25 dead rows, so a third of a large cluster would never show.</summary>
-    private const int MassCount = 20;
+    public const int MassCount = 20;
 
     /// <summary>Added to the pause limit. Longer would leave the grains of a lost zone unavailable.</summary>
     private static readonly TimeSpan MassDelay = TimeSpan.FromSeconds(5);
