@@ -1,8 +1,12 @@
 using System.CommandLine;
+using System.Data.Common;
 using System.Text.RegularExpressions;
+using CasPaxos.AdoNet;
 using CasPaxos.Orleans;
+using CasPaxos.Postgres;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
+using Npgsql;
 
 namespace CasPaxos.Client;
 
@@ -92,6 +96,10 @@ internal static partial class CommandRunner
         ArgumentException => (ExitCodes.Usage, Sentence(failure)),
         _ => (ExitCodes.Failed, $"Failed: {Sentence(failure)}"),
     };
+
+    /// <summary>Says why a database of any product has failed, with the advice that fits its driver.</summary>
+    public static string Causes(DbException failure) =>
+        failure is NpgsqlException ? PostgresFailures.Causes(failure) : AdoNetFailures.Causes(failure);
 
     /// <summary>An exception's message on one line, without the parameter name, which users do not know.</summary>
     public static string Sentence(Exception failure)

@@ -65,7 +65,7 @@ internal static class ConfirmMoveCommand
             throw new CommandFailedException(
                 ExitCodes.Failed,
                 $"{(isOpen ? "The table OrleansStorage cannot be changed" : "The database cannot be used")}. " +
-                $"Check {Database.Name}, and repeat the command. {AdoNetFailures.Causes(failure)}.");
+                $"Check {Database.Name}, and repeat the command. {CommandRunner.Causes(failure)}.");
         }
     }
 

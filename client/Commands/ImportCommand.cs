@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Data.Common;
-using CasPaxos.AdoNet;
 using CasPaxos.Changes;
 
 namespace CasPaxos.Client;
@@ -166,7 +165,7 @@ internal static class ImportCommand
     {
         _ when interrupted => (ExitCodes.Interrupted, "Interrupted. Run it again to continue."),
         AdminException known => (ExitCodes.Of(known.Failure), $"{known.Message} Run it again to continue."),
-        DbException => (ExitCodes.Failed, $"The states cannot be read: {AdoNetFailures.Causes(failure)}."),
+        DbException source => (ExitCodes.Failed, $"The states cannot be read: {CommandRunner.Causes(source)}."),
         _ => CommandRunner.Explain(failure, interrupted),
     };
 

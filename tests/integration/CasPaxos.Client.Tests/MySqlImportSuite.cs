@@ -117,8 +117,11 @@ public abstract class MySqlImportSuite(MySqlSource source)
         var without = await RunAsync([.. import, bare]);
         var advised = await RunAsync([.. import, Invariant + bare]);
         var noTable = await RunAsync([.. import, _replica]);
+        var move = await CliProcess.RunAsync(
+            ["cluster", "confirm-move", "--incarnation", $"{Guid.NewGuid()}", "--database", bare]);
 
         Assert.Contains($"'{Invariant}'", without.Errors);
+        Assert.Contains($"'{Invariant}'", move.Errors);
         Assert.Equal(0, advised.ExitCode);
         Assert.Equal(6, noTable.ExitCode);
         Assert.Matches("The states cannot be read: .*OrleansStorage", noTable.Errors);
