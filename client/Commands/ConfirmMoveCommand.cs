@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Data.Common;
 using CasPaxos.AdoNet;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Postgres;
 using Npgsql;
 
 namespace CasPaxos.Client;
@@ -100,7 +101,7 @@ internal static class ConfirmMoveCommand
             connection.Dispose();
             throw CommandFailedException.Usage(
                 $"The connection string of {Database.Name} cannot be read. Write it as Host=db4;Database=app;" +
-                "Username=me. For MariaDB and MySQL, add Invariant=MySql.Data.MySqlConnector.");
+                $"Username=me. {Connections.OtherProducts}");
         }
     }
 }

@@ -91,7 +91,7 @@ public sealed class MovedStorageTests
     [Theory]
     [InlineData("1", "Host=db", "must be a GUID")]
     [InlineData("0e3b8c526f0a4d0e9f0b5a7c1f2d9e64", " ", "is missing")]
-    [InlineData("0e3b8c526f0a4d0e9f0b5a7c1f2d9e64", "Password=secret;SslMode=x;Uid2=me", "add Invariant=")]
+    [InlineData("0e3b8c526f0a4d0e9f0b5a7c1f2d9e64", "Password=secret;SslMode=x;Uid2=me", "with 'Invariant=")]
     [InlineData("0e3b8c526f0a4d0e9f0b5a7c1f2d9e64", "Password=secret;Invariant=Oracle", "unknown invariant")]
     public async Task A_mistake_is_named_without_the_password(string incarnation, string database, string message)
     {
