@@ -34,8 +34,7 @@ public sealed class ClusterRecordTests
         await Sample.ExtractAsync(release, "application.tar.gz", scope.PathOf());
         var node = $"http://127.0.0.1:{scope.NextPort()}";
         await using var silo = await SampleSilo.StartNodeAsync(release, node, scope.PathOf("node"));
-        using var cluster = await GrpcCluster.OpenAsync(
-            [new(node)], new PeerOptions { Security = new() { Secrets = () => [SampleSilo.Secret] } });
+        using var cluster = (await Eventually.ReachedAsync(() => TryOpenAsync(node), one => one is not null))!;
         var registers = new RegisterClient(
             cluster.Configuration, cluster.Acceptors, options: new() { Timeout = TimeSpan.FromSeconds(30) });
 
@@ -60,6 +59,20 @@ public sealed class ClusterRecordTests
             await using var logs = new LogClient(registers);
             var subscribers = await logs.GetLog("orleans/streams/turns/shop/events/subscribers").GetStateAsync();
             Assert.Contains("orders", Assert.Single(subscribers!.Metadata).Value);
+        }
+    }
+
+    /// <summary>On a busy machine, a node that has just started may answer too late for the first session.</summary>
+    private static async Task<GrpcCluster?> TryOpenAsync(string node)
+    {
+        try
+        {
+            return await GrpcCluster.OpenAsync(
+                [new(node)], new PeerOptions { Security = new() { Secrets = () => [SampleSilo.Secret] } });
+        }
+        catch (GrpcClusterException)
+        {
+            return null;
         }
     }
 
