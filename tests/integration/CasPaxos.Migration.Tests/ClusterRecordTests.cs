@@ -70,7 +70,7 @@ public sealed class ClusterRecordTests
             return await GrpcCluster.OpenAsync(
                 [new(node)], new PeerOptions { Security = new() { Secrets = () => [SampleSilo.Secret] } });
         }
-        catch (GrpcClusterException)
+        catch (GrpcClusterException failure) when (failure.Message.Contains("does not answer"))
         {
             return null;
         }
