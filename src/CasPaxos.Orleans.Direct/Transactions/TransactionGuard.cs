@@ -1,5 +1,6 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using CasPaxos.Orleans.Overviews;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -35,6 +36,9 @@ internal sealed class TransactionGuard(IServiceCollection services)
     /// <summary>Ask it when the services are complete.</summary>
     public bool HasTransactions => services.Any(static service => service.ServiceType.FullName == StateFactory);
 
+    /// <summary>True once a storage has found that this Orleans lacks members which the drain needs.</summary>
+    public bool IsUndrained { get; set; }
+
     /// <summary>Says why the guard cannot work on an Orleans; null if it can.</summary>
     public static string? FindProblem(LoadedOrleans orleans) => Mismatch
         ?? (OrleansMembers.FindMissing(orleans, static name => name == Library) is { } missing
@@ -49,6 +53,7 @@ internal sealed class TransactionGuard(IServiceCollection services)
             ?.ImplementationInstance is not TransactionGuard guard)
         {
             services.AddSingleton(guard = new TransactionGuard(services)).AddSingleton<GuardedGrains>();
+            services.AddSingleton<SetupPart>(guard.Report);
             DrainBeforeStop.AddTo(services);
             if (Mismatch is null)
             {
@@ -76,6 +81,12 @@ internal sealed class TransactionGuard(IServiceCollection services)
             interfaces.SelectMany(static one => one.GetMethods(Own)).Select(static method => $"{method}"));
         return different.Count == 0 ? null : $"These methods are new or gone: {string.Join("; ", different.Order())}.";
     }
+
+    /// <summary>Shows the warning to <c>caspaxos check production</c>, also for a storage that is no service.</summary>
+    private SiloSetup Report(SiloSetup setup) => !IsUndrained ? setup : setup with
+    {
+        Warnings = [.. setup.Warnings, "Transactions are not drained. Log event 4050 has the remedy."],
+    };
 
     private static string? FindMismatch()
     {

@@ -1,5 +1,4 @@
 using CasPaxos.Orleans.Direct.Transactions;
-using CasPaxos.Orleans.Overviews;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
@@ -13,7 +12,6 @@ internal sealed partial class TransactionWarnings(IServiceProvider services, str
 {
     private readonly ILogger _logger = services.GetRequiredService<ILogger<TransactionWarnings>>();
     private bool _participates;
-    private bool _isUndrained;
 
     /// <summary>Adds the guard and its warnings. A storage can be added twice.</summary>
     public static void AddTo(IServiceCollection services, string name)
@@ -22,11 +20,8 @@ internal sealed partial class TransactionWarnings(IServiceProvider services, str
             provider.GetRequiredService<IOptionsMonitor<CasPaxosGrainStorageOptions>>().Get(name).GuardTransactions);
         Probing.OrleansProbe.AddTo(services, new());
         services.TryAddKeyedSingleton(name, (provider, _) => new TransactionWarnings(provider, name));
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(Find);
-        services.AddSingleton<SetupPart>(provider => Find(provider).Report);
-
-        TransactionWarnings Find(IServiceProvider provider) =>
-            provider.GetRequiredKeyedService<TransactionWarnings>(name);
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
+            provider => provider.GetRequiredKeyedService<TransactionWarnings>(name));
     }
 
     public void Participate(ISiloLifecycle lifecycle)
@@ -40,7 +35,7 @@ internal sealed partial class TransactionWarnings(IServiceProvider services, str
     /// <exception cref="OrleansConfigurationException">The guard is wanted, but does not fit Orleans.</exception>
     public void Check(CasPaxosGrainStorageOptions options)
     {
-        if (services.GetService<TransactionGuard>() is not { HasTransactions: true })
+        if (services.GetService<TransactionGuard>() is not { HasTransactions: true } guard)
         {
             return;
         }
@@ -57,7 +52,7 @@ internal sealed partial class TransactionWarnings(IServiceProvider services, str
 
         if (options.GuardTransactions && DrainInternals.FindMissing(orleans) is [_, ..] missing)
         {
-            _isUndrained = true;
+            guard.IsUndrained = true;
             LogUndrained(name, string.Join(", ", missing), OrleansCheck.Tested);
         }
 
@@ -66,12 +61,6 @@ internal sealed partial class TransactionWarnings(IServiceProvider services, str
             LogUnsealed(name);
         }
     }
-
-    /// <summary>Shows the warning to <c>caspaxos check production</c>.</summary>
-    private SiloSetup Report(SiloSetup setup) => !_isUndrained ? setup : setup with
-    {
-        Warnings = [.. setup.Warnings.Union(["Transactions are not drained. Log event 4050 has the remedy."])],
-    };
 
     [LoggerMessage(4041, LogLevel.Warning,
         "Storage {Name} has SealedReads = false, and this silo uses transactions. If the storage has transactional " +

@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Overviews;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
@@ -24,24 +25,27 @@ public sealed class GuardStartTests
         Assert.Contains("set GuardTransactions to false", failure.Message, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task A_member_that_only_the_drain_needs_causes_a_warning()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_member_that_only_the_drain_needs_causes_a_warning(bool isFromFactory)
     {
         using var logged = new RecordingLogger();
+        SetupPart[] parts = [];
+        Action<ISiloBuilder> addStorage = isFromFactory ? AddFromFactory : Bank.AddUsual;
 
-        await StartAsync(Activation, silo => Bank.AddUsual(silo.ConfigureLogging(log => log.AddProvider(logged))));
+        await StartAsync(Activation, silo => addStorage(silo
+            .ConfigureLogging(log => log.AddProvider(logged))
+            .AddStartupTask((services, _) => Task.FromResult(parts = [.. services.GetServices<SetupPart>()]))));
 
         Assert.Contains(4050, logged.Ids);
+        var reported = parts.Aggregate(new SiloSetup(), static (setup, part) => part(setup));
+        Assert.Contains("event 4050", Assert.Single(reported.Warnings), StringComparison.Ordinal);
     }
 
     [Fact]
     public Task A_storage_that_the_application_creates_stops_it_too() =>
-        Assert.ThrowsAsync<OrleansConfigurationException>(() => StartAsync(Counter, static silo =>
-        {
-            ProviderHosts.AddTo(silo.Services, static services => services.GetKeyedService<IGrainStorage>("Default"));
-            silo.UseTransactions().Services.AddGrainStorage(
-                "Default", static (services, name) => CasPaxosGrainStorageFactory.Create(services, name, new()));
-        }));
+        Assert.ThrowsAsync<OrleansConfigurationException>(() => StartAsync(Counter, AddFromFactory));
 
     [Theory]
     [InlineData(Activation)]
@@ -52,6 +56,13 @@ public sealed class GuardStartTests
             silo.AddCasPaxosGrainStorageAsDefault(static one => one.GuardTransactions = false).UseTransactions())));
         Assert.Null(await Record.ExceptionAsync(
             () => StartAsync(type, static silo => silo.AddCasPaxosGrainStorageAsDefault())));
+    }
+
+    private static void AddFromFactory(ISiloBuilder silo)
+    {
+        ProviderHosts.AddTo(silo.Services, static services => services.GetKeyedService<IGrainStorage>("Default"));
+        silo.UseTransactions().Services.AddGrainStorage(
+            "Default", static (services, name) => CasPaxosGrainStorageFactory.Create(services, name, new()));
     }
 
     private static Task StartAsync(string changed, Action<ISiloBuilder> add) => new Bank().RunAsync(
