@@ -285,7 +285,7 @@ internal sealed class Admission
     {
         while (_backlog.Count > 0 && LetsIn())
         {
-            var seat = _backlog.TakeNext();
+            var seat = _backlog.TakeNext(Reserve(Deadline.BusyMax));
             _telemetry.AttemptsWaiting(-1, _options.Hop);
             LetIn(seat);
             seat.Target.Admitted();

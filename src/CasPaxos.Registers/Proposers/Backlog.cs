@@ -121,9 +121,10 @@ internal sealed class Backlog(TimeProvider time)
         _successorsDue = _isOverloaded && Count > 0 ? _successorsDue + (seat.Work == Work.Activation ? 1 : 0) : 0;
 
     /// <summary>Removes the attempt whose turn it is. One must be waiting.</summary>
-    public Seat TakeNext()
+    /// <param name="reserve">The <see cref="Admission.Reserve"/> of an operation with a provider's default.</param>
+    public Seat TakeNext(TimeSpan reserve)
     {
-        var priority = TakeTurn();
+        var priority = TakeTurn(reserve);
         var seat = (priority == Priority.Activation ? NextActivation() : this[priority].First!).Value;
         Remove(seat);
         return seat;
@@ -149,7 +150,7 @@ internal sealed class Backlog(TimeProvider time)
         _ => Priority.Other,
     };
 
-    private Priority TakeTurn()
+    private Priority TakeTurn(TimeSpan reserve)
     {
         if (this[Priority.Session].Count + this[Priority.Retry].Count > 0)
         {
@@ -161,7 +162,7 @@ internal sealed class Backlog(TimeProvider time)
         return owner <= Priority.Other && this[owner].First is { } first && !IsBusyWriter(first.Value) ? owner
             : _turn % 4 != 0 && this[Priority.Write].First is { } write && IsDue(write.Value) ? Priority.Write
             : this[Priority.WriteOfNewGrain].Count > 0 ? Priority.WriteOfNewGrain
-            : FindOldest();
+            : FindOldest(ageMax: Deadline.BusyMax - (1.5 * reserve));
     }
 
     /// <summary>
@@ -185,7 +186,8 @@ internal sealed class Backlog(TimeProvider time)
         span * Math.Min(1, seat.Timeout / Deadline.BusyMax ?? 1);
 
     /// <summary>In an overload, activations grow no older here, or other work would be shed with them.</summary>
-    private Priority FindOldest()
+    /// <param name="ageMax">Two attempts less than a write may wait, so that its turn comes in time.</param>
+    private Priority FindOldest(TimeSpan ageMax)
     {
         var (oldest, longest, now) = (Priority.Other, TimeSpan.MinValue, time.GetTimestamp());
         for (var priority = Priority.Activation; priority <= Priority.Other; priority++)
@@ -193,7 +195,8 @@ internal sealed class Backlog(TimeProvider time)
             if (this[priority].First?.Value is { } first)
             {
                 var waited = time.GetElapsedTime(first.Since, now);
-                waited = priority == Priority.Activation ? TimeSpans.Min(waited, Scale(BacklogMax, first)) : waited;
+                var most = TimeSpans.Min(ageMax, Scale(BacklogMax, first));
+                waited = priority == Priority.Activation ? TimeSpans.Min(waited, most) : waited;
                 (oldest, longest) = waited > longest ? (priority, waited) : (oldest, longest);
             }
         }

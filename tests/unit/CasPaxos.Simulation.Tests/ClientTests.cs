@@ -7,12 +7,12 @@ namespace CasPaxos.Simulation.Tests;
 public sealed class ClientTests
 {
     [Fact]
-    public void Twenty_seeds_have_every_workload_and_no_violation()
+    public void Twenty_seeds_have_every_usual_workload_and_no_violation()
     {
         var results = SeedLoop.Require(ClientRun.Run, first: 1, count: 20);
 
         Assert.Equal(
-            Enum.GetValues<WorkloadKind>(),
+            Enum.GetValues<WorkloadKind>().Except([WorkloadKind.SlowAttempts]),
             Enumerable.Range(1, 20).Select(static seed => ClientRun.KindOf(seed)).Distinct().Order());
         Assert.All(results, static result => Assert.NotEqual(0, result.Operations));
         Assert.Contains(results, static result => result.Unknown > 0);
@@ -24,6 +24,11 @@ public sealed class ClientTests
     [InlineData(526, 6)]
     public void An_overload_sheds_no_write_of_an_active_grain_with_a_short_timeout(long seed, double timeout) =>
         Assert.Null(JudgeOverload(seed, mix => mix with { Timeout = timeout }));
+
+    [Fact]
+    public void An_overload_sheds_no_write_of_an_active_grain_if_attempts_take_seconds() => Assert.All(
+        Enumerable.Range(0, 8),
+        static next => Assert.Null(ClientRun.Run(ClientRun.FirstSlowAttempts + next).Violation));
 
     [Theory]
     [InlineData(0)]

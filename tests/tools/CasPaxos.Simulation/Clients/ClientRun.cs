@@ -6,6 +6,9 @@ namespace CasPaxos.Simulation.Clients;
 /// <summary>One seed of the shipped register client, over modelled stores.</summary>
 internal static class ClientRun
 {
+    /// <summary>The seeds from here to the next range have <see cref="WorkloadKind.SlowAttempts"/>.</summary>
+    public const long FirstSlowAttempts = 900_000_000;
+
     /// <summary>From this seed on, the loads have the size of a real silo. Such a seed takes seconds.</summary>
     public const long FirstFullSize = 1_000_000_000;
 
@@ -16,7 +19,9 @@ internal static class ClientRun
         .. Enumerable.Repeat(WorkloadKind.RandomMix, 4), .. Enumerable.Repeat(WorkloadKind.Contention, 9),
     ];
 
-    public static WorkloadKind KindOf(long seed) => Kinds[(ulong)seed % (ulong)Kinds.Length];
+    public static WorkloadKind KindOf(long seed) => seed is >= FirstSlowAttempts and < FirstFullSize
+        ? WorkloadKind.SlowAttempts
+        : Kinds[(ulong)seed % (ulong)Kinds.Length];
 
     public static string WorkloadOf(long seed) =>
         seed >= ClusterRun.FirstSeed ? ClusterRun.WorkloadOf(seed) : $"{KindOf(seed)}";

@@ -32,6 +32,12 @@ internal sealed class LoadJudge(ClientWorld world, Mix mix, List<SiloCall> calls
     /// <param name="control">The calls of the same mix, served first come, first served.</param>
     public void Judge(Lazy<List<SiloCall>> control)
     {
+        if (mix.Kind == WorkloadKind.SlowAttempts)
+        {
+            JudgeWrites(); // No call could end within the bounds of time below.
+            return;
+        }
+
         var ofGrains = _failed.FindAll(static call => call.IsOfGrain);
         if (mix.Kind is not (WorkloadKind.Overload or WorkloadKind.RandomMix))
         {
@@ -84,9 +90,12 @@ internal sealed class LoadJudge(ClientWorld world, Mix mix, List<SiloCall> calls
         : call.Failure is null ? [call.Ended]
         : [];
 
+    private void JudgeWrites() =>
+        Object(_failed.Where(static call => call.Kind == CallKind.Write), "but only activations should be shed");
+
     private void JudgeOverload()
     {
-        Object(_failed.Where(static call => call.Kind == CallKind.Write), "but only activations should be shed");
+        JudgeWrites();
         var goodput = GoodputOf(mix, calls);
         if (goodput < GoodputMin)
         {

@@ -11,6 +11,7 @@ internal enum WorkloadKind
     Burst,
     Overload,
     RandomMix,
+    SlowAttempts,
 }
 
 /// <summary>The load of one silo, and what happens to it. Times are in seconds, and rates in calls a second.</summary>
@@ -95,6 +96,15 @@ internal sealed record Mix(WorkloadKind Kind, StoreCosts Costs, int AttemptsMax)
                 HasGrains = random.Chance(0.5),
                 Phases = [(28, 25 * scale)],
                 Spells = [(2, Any(18, 24))],
+            },
+            WorkloadKind.SlowAttempts => database with
+            {
+                Costs = database.Costs with { Trip = Any(1.5, 2) },
+                AttemptsMax = 64,
+                HasGrains = false,
+                Writes = random.Pick(0, 1),
+                BusyWriters = random.Between(2, 8),
+                Phases = [(60, 8), (30, 100)], // The first one lets admission learn how long attempts take.
             },
             _ => DrawOnCapacity(slowDisk, random, scale, seed, Any),
         };

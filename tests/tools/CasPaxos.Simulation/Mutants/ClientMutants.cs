@@ -86,6 +86,13 @@ internal static class ClientMutants
             From = 120_349,
         },
         new(
+            "write-waits-into-its-reserve",
+            "With slow attempts, the write of an active grain is shed before it may pass the activations (rule 24).",
+            new Patch("client/Admission.cs", "TakeNext(Reserve(Deadline.BusyMax))", "TakeNext(TimeSpan.Zero)"))
+        {
+            From = Clients.ClientRun.FirstSlowAttempts,
+        },
+        new(
             "class-without-own-turn",
             "A few reads wait behind the whole backlog of activations.",
             new Patch(Backlog, "owner <= Priority.Other &&", "false &&")),
