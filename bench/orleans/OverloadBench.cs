@@ -177,8 +177,9 @@ internal static class OverloadBench
             await grain.WriteAsync(new byte[128]);
             return new Outcome.Applied(ETag.Absent, Snapshot.Absent);
         }
-        catch (GrainStateUnavailableException failure)
+        catch (Exception failure) when (failure is GrainStateUnavailableException or OperationCanceledException)
         {
+            // Orleans cancels an activation after 30 s, so its write has never begun.
             return new Outcome.Unavailable(failure.Message);
         }
         catch (GrainStateOutcomeUnknownException failure)
