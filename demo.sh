@@ -16,7 +16,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 
 if ! command -v dotnet >/dev/null; then
-    echo "The .NET SDK 10 is missing: https://dotnet.microsoft.com/download"
+    echo "The .NET SDK 11 is missing: https://dotnet.microsoft.com/download"
     exit 1
 fi
 if [[ " $* " == *[\ =:]postgres\ * ]]; then
@@ -33,4 +33,4 @@ built=$(scripts/build.sh demo -p:RunAnalyzers=false -v quiet --nologo 2>&1) || {
     exit 1
 }
 echo "  built after $SECONDS s"
-exec dotnet demo/bin/Release/net10.0/CasPaxos.Demo.dll "$@"
+exec dotnet demo/bin/Release/net11.0/CasPaxos.Demo.dll "$@"

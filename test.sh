@@ -82,7 +82,7 @@ limit=${TIME_LIMIT:-$((limit + SEEDS / 50))}
 [ "$mode" != timing ] || JOBS=1
 
 solution=CasPaxos.Orleans.sln
-built=bin/Release/net10.0
+built=bin/Release/net11.0
 results=$PWD/artifacts/tests/$mode
 mkdir -p "$results"
 scratch=$(mktemp -d)
@@ -180,7 +180,7 @@ prepare() {
 install_programs() {
     local missing=false
     if ! command -v dotnet >/dev/null; then
-        echo "The .NET SDK 10 is missing: https://dotnet.microsoft.com/download"
+        echo "The .NET SDK 11 is missing: https://dotnet.microsoft.com/download"
         return 1
     fi
     if ! $fast; then

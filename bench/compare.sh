@@ -18,9 +18,11 @@ there=$(mktemp -d)
 trap 'git worktree remove --force "$there/tree" 2>/dev/null; rm -rf "$there"' EXIT
 
 git worktree add --quiet --detach "$there/tree" "$commit"
-program=bench/orleans/bin/Release/net10.0/CasPaxos.Bench.Orleans.dll
+cp global.json "$there/tree" # The commit may be for an older .NET than the machine has.
+program=bench/orleans/bin/Release/net11.0/CasPaxos.Bench.Orleans.dll
 for tree in . "$there/tree"; do
-    dotnet build "$tree/bench/orleans" -c Release -p:RunAnalyzers=false -v quiet --nologo >&2
+    dotnet build "$tree/bench/orleans" -c Release -p:RunAnalyzers=false -p:TreatWarningsAsErrors=false \
+        -p:RollForward=Major -v quiet --nologo >&2
 done
 
 start() { # Parameters: name, program. The program reads commands from one pipe, and writes its answers to another.
@@ -28,7 +30,7 @@ start() { # Parameters: name, program. The program reads commands from one pipe,
     dotnet "$2" slices --store "$store" <"$there/$1.in" >"$there/$1.out" &
 }
 start now "$program"
-start before "$there/tree/$program"
+start before "$there"/tree/bench/orleans/bin/Release/net*/CasPaxos.Bench.Orleans.dll
 exec 4>"$there/now.in" 3<"$there/now.out" 6>"$there/before.in" 5<"$there/before.out"
 read -r _ <&3
 read -r _ <&5

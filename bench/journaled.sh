@@ -23,6 +23,6 @@ mount "$device" "$folder/mount"
 chmod 1777 "$folder/mount"
 
 if [ $# = 0 ]; then
-  set -- dotnet "$here/bin/Release/net10.0/CasPaxos.Bench.dll" flushes "${device#/dev/}"
+  set -- dotnet "$here/bin/Release/net11.0/CasPaxos.Bench.dll" flushes "${device#/dev/}"
 fi
 TMPDIR=$folder/mount "$@"

@@ -55,7 +55,7 @@ export CASPAXOS_DIRECT=http://127.0.0.1:$port,http://127.0.0.1:$((port + 1)),htt
 export PGHOST=127.0.0.1 PGPORT=$((port + 50)) PGUSER=postgres
 
 # Runs a command of the client. If $peak names a file, GNU time notes there the most memory that the command has used.
-caspaxos() { ${peak:+/usr/bin/time -f %M -o "$peak"} dotnet client/bin/Release/net10.0/caspaxos-cli.dll "$@"; }
+caspaxos() { ${peak:+/usr/bin/time -f %M -o "$peak"} dotnet client/bin/Release/net11.0/caspaxos-cli.dll "$@"; }
 
 # start NODE [NODES]: starts a silo, by default as one of the first three nodes.
 start() {
@@ -63,7 +63,7 @@ start() {
     for slot in ${2:-0 1 2}; do
         settings+=("$section:Nodes:${#settings[@]}=http://127.0.0.1:$((port + slot))")
     done
-    CasPaxos__Cluster__ClusterSecrets__0=$CASPAXOS_SECRET dotnet silo/bin/Release/net10.0/caspaxos-silo.dll run \
+    CasPaxos__Cluster__ClusterSecrets__0=$CASPAXOS_SECRET dotnet silo/bin/Release/net11.0/caspaxos-silo.dll run \
         "${settings[@]}" "$section:Node=http://127.0.0.1:$((port + $1))" "$section:DataDirectory=$work/node$1" \
         $section:AllowSharedServer=true $section:AllowAnyFileSystem=true --Silo:SiloPort=$((port + 10 + $1)) \
         --Silo:GatewayPort=$((port + 20 + $1)) "--Silo:HttpUrl=http://127.0.0.1:$((port + 30 + $1))" \

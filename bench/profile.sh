@@ -16,7 +16,7 @@ dotnet build bench/orleans -c Release -p:RunAnalyzers=false -v quiet --nologo >&
 
 # With these settings, the runtime tells perf the names of the methods that it compiles.
 export DOTNET_PerfMapEnabled=3 DOTNET_EnableWriteXorExecute=0
-coproc bench { exec dotnet bench/orleans/bin/Release/net10.0/CasPaxos.Bench.Orleans.dll slices; }
+coproc bench { exec dotnet bench/orleans/bin/Release/net11.0/CasPaxos.Bench.Orleans.dll slices; }
 client=$bench_PID
 read -r _ <&"${bench[0]}"
 for seconds in 4 6; do # The first turn only warms up.

@@ -1,5 +1,5 @@
 # Build it in the root of the repository: docker build -f deploy/Dockerfile -t caspaxos-silo:0.8 .
-FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
+FROM mcr.microsoft.com/dotnet/sdk:11.0 AS build
 WORKDIR /source
 COPY . .
 
@@ -7,7 +7,7 @@ COPY . .
 RUN dotnet publish silo -c Release -o /app/silo -p:PublishReadyToRun=true \
     && dotnet publish client -c Release -o /app/client -p:PublishReadyToRun=true
 
-FROM mcr.microsoft.com/dotnet/aspnet:10.0
+FROM mcr.microsoft.com/dotnet/aspnet:11.0
 COPY --from=build /app /app
 RUN apt-get update && apt-get install -y --no-install-recommends tini && rm -rf /var/lib/apt/lists/* \
     && ln -s /app/silo/caspaxos-silo /usr/local/bin/caspaxos-silo \

@@ -35,7 +35,7 @@ quietly() { "$@" >"$work/log" 2>&1 || { cat "$work/log" >&2 && exit 1; }; }
 quietly dotnet tool restore
 
 # AltCover instruments a copy, so the build stays as it is.
-quietly dotnet altcover --inputDirectory "$simulator/bin/Release/net10.0" --outputDirectory "$work/bin" \
+quietly dotnet altcover --inputDirectory "$simulator/bin/Release/net11.0" --outputDirectory "$work/bin" \
     --report "$work/report.xml" --assemblyFilter '?^CasPaxos\.Registers$' --linecover --save
 status=0
 dotnet "$work/bin/CasPaxos.Simulation.dll" --client --seeds "$seeds" || status=1

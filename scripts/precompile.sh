@@ -12,7 +12,7 @@ shopt -s nullglob
 folders=()
 [ "$1" != --output ] || { folders=("${@:2}") && set --; }
 for project; do
-    [ ! -d "$project/bin/Release/net10.0" ] || folders+=("$project/bin/Release/net10.0")
+    [ ! -d "$project/bin/Release/net11.0" ] || folders+=("$project/bin/Release/net11.0")
 done
 [ ${#folders[@]} -gt 0 ] || exit 0
 
@@ -35,7 +35,7 @@ if [ ! -s "$properties" ] || [ ! -x "$(crossgen)" ]; then
     cat >"$work/compiler.csproj" <<'END'
 <Project Sdk="Microsoft.NET.Sdk">
   <PropertyGroup>
-    <TargetFramework>net10.0</TargetFramework>
+    <TargetFramework>net11.0</TargetFramework>
     <NuGetAudit>false</NuGetAudit>
   </PropertyGroup>
   <ItemGroup>
@@ -57,7 +57,7 @@ mkdir -p "$cache"
 export version crossgen shared cache
 
 # Never writes into the file that it replaces, which can be a hard link into NuGet's cache.
-replace() { ln -f "$1" "$2" 2>/dev/null || cp --remove-destination "$1" "$2"; }
+replace() { ln -fL "$1" "$2" 2>/dev/null || cp --remove-destination "$1" "$2"; }
 
 # Takes a list of files with the same content. A file that cannot be compiled stays as it is.
 compile() {
@@ -78,7 +78,7 @@ compile() {
 export -f compile replace
 
 # Mutants and examples need the C# compiler, and the SDK has a precompiled one. The tests of compatibility keep theirs,
-# which is that of the oldest SDK.
+# which is the oldest that our generators accept.
 roslyn=$(property MSBuildToolsPath)/Roslyn/bincore
 for folder in "${folders[@]}"; do
     if [[ $folder == tests/* && $folder != *.Compatibility.Tests/* && -e $folder/Microsoft.CodeAnalysis.CSharp.dll ]]

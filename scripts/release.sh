@@ -47,7 +47,7 @@ sed -i -E -e 's#<PackageReference Include="(CasPaxos[^"]*)"[^>]*>#<ProjectRefere
     -e 's# Version="[^"]*"##' "$work/consumer/Consumer.csproj"
 $build "$work/consumer"
 port=$((20000 + RANDOM % 10000)) # If a port is taken, run again.
-consumer() { dotnet "$work/consumer/bin/Release/net10.0/Consumer.dll" "$@" $port $((port + 1)) $((port + 2)); }
+consumer() { dotnet "$work/consumer/bin/Release/net11.0/Consumer.dll" "$@" $port $((port + 1)) $((port + 2)); }
 consumer write "$run/data"
 cp -r "$run/data" "$run/copy"
 consumer read "$run/copy" | diff "$consumers/$commit/output.txt" - # The release itself must pass the later test.

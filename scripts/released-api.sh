@@ -15,21 +15,22 @@ trap 'rm -rf "$work"' EXIT
 checkout=${2:-$work/checkout}
 if [ $# -lt 2 ]; then
     mkdir "$checkout"
-    git -C "$root" archive "$commit" | tar -x -C "$checkout"
+    git -C "$root" archive "$commit" | tar -x -C "$checkout" --exclude=global.json
     for project in "$checkout"/src/*/; do
-        dotnet build "$project" -c Release -p:RunAnalyzers=false -v quiet
+        dotnet build "$project" -c Release -p:RunAnalyzers=false -p:TreatWarningsAsErrors=false -v quiet
     done
 fi
 
+# Package validation compares only libraries for the same .NET. So the folder has the name of today's.
 target=$root/compatibility/released/$commit
 mkdir -p "$target"
 for project in "$checkout"/src/*/; do
     name=$(basename "$project")
-    mkdir -p "$work/$name/lib/net10.0"
-    cp "$project/obj/Release/net10.0/ref/$name.dll" "$work/$name/lib/net10.0"
+    mkdir -p "$work/$name/lib/net11.0"
+    cp "$project"/obj/Release/net*/ref/"$name.dll" "$work/$name/lib/net11.0"
 done
 
-dotnet run --file "$root/scripts/hide-generated-types.cs" -- "$work"/*/lib/net10.0/*.dll
+dotnet run --file "$root/scripts/hide-generated-types.cs" -- "$work"/*/lib/net11.0/*.dll
 
 for project in "$checkout"/src/*/; do
     name=$(basename "$project")

@@ -14,6 +14,6 @@ esac
 # Each test gets a new cluster, so that no picture shows what another test has done.
 for test in The_cluster_page_shows_the_load A_put_and_a_read_are_drawn; do
     CI=true CASPAXOS_SCREENSHOTS=$PWD/artifacts/screenshots \
-        dotnet test $tests/bin/Release/net10.0/CasPaxos.Console.Tests.dll --filter "PageTests.$test"
+        dotnet test $tests/bin/Release/net11.0/CasPaxos.Console.Tests.dll --filter "PageTests.$test"
 done
 cp artifacts/screenshots/{cluster,behind,operation}.{png,txt} docs/images

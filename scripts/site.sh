@@ -81,7 +81,7 @@ write_navigation() {
 ! $build || scripts/build.sh $libraries
 rm -rf "$stage" artifacts/site
 mkdir -p "$pages"
-ln -s "$PWD/$libraries/bin/Release/net10.0" "$stage/assemblies"
+ln -s "$PWD/$libraries/bin/Release/net11.0" "$stage/assemblies"
 cp -r site/docfx.json site/template "$stage"
 
 for page in README.md docs/*.md docs/*/*.md; do

@@ -43,7 +43,7 @@ install_runtime() {
     cat >"$work/runtime.csproj" <<'END'
 <Project Sdk="Microsoft.NET.Sdk">
   <PropertyGroup>
-    <TargetFramework>net10.0</TargetFramework>
+    <TargetFramework>net11.0</TargetFramework>
     <NuGetAudit>false</NuGetAudit>
   </PropertyGroup>
   <ItemGroup>
@@ -82,7 +82,7 @@ elif [ ! -x "${wine[0]}" ]; then
     echo "Wine is missing. On Debian, this installs it: apt-get install wine wine64" >&2
     exit 1
 fi
-if [ ! -e "$runtime/apphost.exe" ]; then
+if [ ! -e "$runtime/apphost.exe" ] || ! compgen -G "$runtime/shared/Microsoft.AspNetCore.App/11.*" >/dev/null; then
     mkdir -p "$WINEPREFIX"
     install_runtime </dev/null >&2
 fi

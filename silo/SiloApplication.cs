@@ -5,6 +5,7 @@ using CasPaxos.Orleans;
 using CasPaxos.Orleans.Connections;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Validation;
+using CasPaxos.Registers.Databases;
 using Microsoft.AspNetCore.HostFiltering;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Configuration.Json;
@@ -225,7 +226,7 @@ internal static class SiloApplication
                 silo.UseAdoNetClustering(clustering =>
                 {
                     clustering.Invariant = "Npgsql";
-                    clustering.ConnectionString = options.ClusteringConnectionString;
+                    clustering.ConnectionString = RetiredKeywords.Remove(options.ClusteringConnectionString!);
                 });
                 break;
             default:

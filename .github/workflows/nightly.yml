@@ -24,7 +24,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-dotnet@v4
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - run: sudo --preserve-env env "PATH=$PATH" ./test.sh --slow --shard ${{ matrix.shard }}
         env:
           CASPAXOS_CHROMIUM: google-chrome # Ubuntu's Chromium is a snap, and the runner already has Chrome.
@@ -56,7 +56,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-dotnet@v4
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - run: sudo --preserve-env env "PATH=$PATH" scripts/campaigns.sh "$CAMPAIGN"
         env:
           CAMPAIGN: ${{ matrix.name }}

@@ -30,7 +30,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-dotnet@v4
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - run: dotnet test tests/integration/CasPaxos.AdoNet.Tests -c Release --filter "FullyQualifiedName~SqlServer"
         env:
           CASPAXOS_SQL_SERVER: Server=127.0.0.1;User ID=sa;Password=Only-for-this-job-1;TrustServerCertificate=true

@@ -250,7 +250,7 @@ internal sealed class SiloService : IRegisterService
     {
         try
         {
-            return new NpgsqlConnectionStringBuilder(connectionString);
+            return new NpgsqlConnectionStringBuilder(RetiredKeywords.Remove(connectionString));
         }
         catch (Exception failure) when (ConnectionKeywords.IsUnreadable(failure))
         {

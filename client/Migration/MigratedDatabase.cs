@@ -33,7 +33,6 @@ internal sealed class MigratedDatabase : IAsyncDisposable
         Connection = new NpgsqlConnection(new NpgsqlConnectionStringBuilder(_settings.ConnectionString)
         {
             Pooling = false,
-            Multiplexing = false,
             CommandTimeout = 0,
             TcpKeepAlive = _settings.Host is not ['/' or '@', ..],
             Timeout = Math.Clamp((int)timeout.TotalSeconds, 5, 60),

@@ -28,6 +28,7 @@ public static class CasPaxosAspireExtensions
         [ResourceName] string name,
         Action<CasPaxosAspireOptions>? configure = null)
         where TProject : IProjectMetadata, new() =>
+#pragma warning disable CS0618 // Our released API offers each node as the ProjectResource that AddProject returns.
         Add(builder, name, node => builder.AddProject<TProject>(node, launchProfileName: null), configure);
 
     /// <summary>The same with the path of the project file, relative to the AppHost.</summary>
@@ -37,6 +38,7 @@ public static class CasPaxosAspireExtensions
         string projectPath,
         Action<CasPaxosAspireOptions>? configure = null) =>
         Add(builder, name, node => builder.AddProject(node, projectPath, launchProfileName: null), configure);
+#pragma warning restore CS0618
 
     /// <summary>Gives an Orleans client the nodes and the secret of clients, and starts it after the nodes.</summary>
     /// <typeparam name="T">The kind of the client.</typeparam>

@@ -36,8 +36,8 @@ public abstract partial class DirectRegisterOptions
 
     /// <summary>
     /// Instead of <see cref="ConnectionStrings"/>: for each replica, the key of an <see cref="NpgsqlDataSource"/> or
-    /// another <c>DbDataSource</c> among the services of the silo or client. It must name one host and must not use
-    /// multiplexing. The services dispose of it.
+    /// another <c>DbDataSource</c> among the services of the silo or client. It must name one host. The services
+    /// dispose of it.
     /// </summary>
     public IList<string> ServiceKeys { get; } = [];
 

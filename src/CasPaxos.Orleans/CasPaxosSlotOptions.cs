@@ -21,7 +21,7 @@ public sealed class CasPaxosSlotOptions
 
     /// <summary>
     /// The key of an <see cref="NpgsqlDataSource"/> or another <c>DbDataSource</c> for such a database, among the
-    /// silo's services. It must name one host and must not use multiplexing. The services dispose of it.
+    /// silo's services. It must name one host. The services dispose of it.
     /// </summary>
     public string? ServiceKey { get; set; }
 

@@ -26,7 +26,7 @@ internal static partial class Connections
         NpgsqlConnectionStringBuilder settings;
         try
         {
-            settings = new NpgsqlConnectionStringBuilder(connectionString);
+            settings = new NpgsqlConnectionStringBuilder(RetiredKeywords.Remove(connectionString));
         }
         catch (Exception failure) when (ConnectionKeywords.IsUnreadable(failure))
         {
@@ -50,21 +50,13 @@ internal static partial class Connections
                 nameof(connectionString));
         }
 
-        if (settings.Multiplexing && what == "data source")
-        {
-            throw new ArgumentException(
-                $"The data source of replica {slot} uses multiplexing. Batches would then share implicit " +
-                "transactions: switch Multiplexing off.",
-                nameof(connectionString));
-        }
-
         return settings;
     }
 
     /// <inheritdoc cref="ConnectionKeywords.Explain" path="/returns"/>
     /// <summary>Says why Npgsql cannot read a connection string.</summary>
-    public static string Explain(string connectionString) =>
-        ConnectionKeywords.Explain(connectionString, static () => new NpgsqlConnectionStringBuilder());
+    public static string Explain(string connectionString) => ConnectionKeywords.Explain(
+        RetiredKeywords.Remove(connectionString), static () => new NpgsqlConnectionStringBuilder());
 
     /// <summary>The slot and its address, for messages.</summary>
     public static string Place(NpgsqlConnectionStringBuilder settings, int slot) =>
@@ -195,7 +187,6 @@ internal static partial class Connections
         }
 
         settings.Pooling = true;
-        settings.Multiplexing = false; // Multiplexed batches would share implicit transactions.
         settings.Enlist = false; // An ambient transaction would delay the commit until after the reply.
         settings.NoResetOnClose = true; // No statement changes the session.
 

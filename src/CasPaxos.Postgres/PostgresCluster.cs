@@ -99,8 +99,7 @@ public sealed class PostgresCluster : IOpenedCluster, IDisposable, IAsyncDisposa
 
     /// <summary>Opens a cluster over data sources that the application has created.</summary>
     /// <param name="dataSources">
-    /// One for each slot, in any order. Each names one host and does not use multiplexing. The caller disposes of them,
-    /// after the cluster.
+    /// One for each slot, in any order. Each names one host. The caller disposes of them, after the cluster.
     /// </param>
     /// <param name="options">Limits of each connection; null for the defaults.</param>
     /// <param name="cancellationToken">Stops waiting.</param>

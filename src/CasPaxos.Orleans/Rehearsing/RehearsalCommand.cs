@@ -38,21 +38,23 @@ internal static partial class RehearsalCommand
     {
         if (args.Any(static word => word is "--help" or "-h"))
         {
-            await output.WriteLineAsync(Help);
+            await output.WriteLineAsync(Help, CancellationToken.None);
             return 0;
         }
 
         try
         {
             var report = await services.RehearseCasPaxosAsync(Parse(args.Where(static word => word != "--json")), stop);
-            await output.WriteLineAsync(args.Contains("--json")
-                ? JsonSerializer.Serialize(report, ReportJson.Default.RehearsalReport)
-                : report.ToString());
+            await output.WriteLineAsync(
+                args.Contains("--json")
+                    ? JsonSerializer.Serialize(report, ReportJson.Default.RehearsalReport)
+                    : report.ToString(),
+                CancellationToken.None);
             return report.ExitCode;
         }
         catch (Exception failure) when (!stop.IsCancellationRequested)
         {
-            await errors.WriteLineAsync($"The rehearsal has no result. {failure.Message}");
+            await errors.WriteLineAsync($"The rehearsal has no result. {failure.Message}", CancellationToken.None);
             return failure is ArgumentException or FormatException ? Usage : Failed;
         }
     }

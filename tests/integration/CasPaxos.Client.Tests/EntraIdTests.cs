@@ -10,7 +10,7 @@ public sealed class EntraIdTests
     [InlineData("silo", "caspaxos-silo")]
     public void A_program_has_the_providers_without_the_library_of_the_sign_in_dialog(string folder, string name)
     {
-        var output = Checkout.PathOf(folder, "bin", "Release", "net10.0", $"{name}.deps.json");
+        var output = Checkout.PathOf(folder, "bin", "Release", "net11.0", $"{name}.deps.json");
 
         var libraries = File.ReadAllText(output);
 

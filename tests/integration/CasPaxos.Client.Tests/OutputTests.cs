@@ -34,16 +34,23 @@ public sealed class OutputTests(PostgresFixture postgres)
         Assert.Equal((141, ""), (closed.ExitCode, closed.Errors));
     }
 
-    [Theory] // .NET reuses the number for its own pipe: a read then waits forever, and a write is lost.
-    [InlineData("\"$@\" <&-", 1, "Standard input is closed", "put", "k", "--stdin")]
-    [InlineData("\"$@\" >&-", 8, "It is closed", "context")]
-    public async Task A_standard_stream_that_is_closed_is_noticed(
-        string script, int exitCode, string message, params string[] arguments)
+    [Fact] // .NET reuses the number for its own pipe, where a write would be lost.
+    public async Task A_closed_standard_output_is_noticed()
     {
-        var closed = await CliProcess.ShellAsync(script, arguments);
+        var closed = await CliProcess.ShellAsync("\"$@\" >&-", "context");
 
-        Assert.True(closed.ExitCode == exitCode, closed.ToString());
-        Assert.Contains(message, closed.Errors);
+        Assert.True(closed.ExitCode == 8, closed.ToString());
+        Assert.Contains("It is closed", closed.Errors);
+    }
+
+    [Fact] // .NET 11.0.0 starts no program without a standard input. A runtime that does must not make a read hang.
+    public async Task A_closed_standard_input_is_noticed()
+    {
+        var closed = await CliProcess.ShellAsync("\"$@\" <&-", "put", "k", "--stdin");
+
+        var isRuntime = closed.Errors.StartsWith("Failed to create CoreCLR", StringComparison.Ordinal);
+        Assert.True(closed.ExitCode == (isRuntime ? 137 : 1), closed.ToString());
+        Assert.True(isRuntime || closed.Errors.Contains("Standard input is closed"), closed.ToString());
     }
 
     [Fact]

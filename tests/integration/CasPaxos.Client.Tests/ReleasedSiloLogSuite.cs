@@ -64,7 +64,7 @@ public abstract class ReleasedSiloLogSuite(DatabaseProduct product) : IAsyncLife
         var url = new Uri($"http://127.0.0.1:{_scope.NextPort()}");
         string[] line =
         [
-            "dotnet", "exec", Path.Combine(project, "bin", "Release", "net10.0", "caspaxos-silo.dll"), "run",
+            "dotnet", "exec", Path.Combine(ReleaseBuild.OutputOf(project), "caspaxos-silo.dll"), "run",
             $"--Silo:SiloPort={_scope.NextPort()}", $"--Silo:GatewayPort={_scope.NextPort()}",
             $"--Silo:HttpUrl={url.OriginalString}", "--Silo:Clustering=CasPaxos", "--Silo:DrainTime=00:00:00",
             $"--CasPaxos:Slot={slot}", $"--CasPaxos:ContinuousBackup={Place}",

@@ -67,7 +67,7 @@ public sealed class AspireDatabaseTests : IDisposable
             options.Databases.Add(builder.AddConnectionString("db0"));
             options.Databases.Add(builder.AddResource(new MySqlDatabaseResource("db1", "Server=127.0.0.1")));
         });
-        builder.AddProject("web", Shop).WithReference(cluster);
+        builder.AddDotnetProject("web", Shop).WithReference(cluster);
         await using var host = builder.Build();
 
         await host.RunAsync();

@@ -24,7 +24,7 @@ public sealed class AspireTests : IDisposable
         var builder = DistributedApplication.CreateBuilder(["--operation", operation]);
 
         var cluster = builder.AddCasPaxosCluster("shop", Shop);
-        var client = builder.AddProject("web", Shop).WithReference(cluster);
+        var client = builder.AddDotnetProject("web", Shop).WithReference(cluster);
 
         var node = await SettingsOfAsync(cluster.Resource.Nodes[1].Resource, builder);
         Assert.Equal(isLocal, cluster.Resource.HasAnnotationOfType<ResourceSnapshotAnnotation>());
@@ -56,7 +56,7 @@ public sealed class AspireTests : IDisposable
         var (data, port) = (_scope.PathOf("data"), _scope.NextPorts(10));
         string[] run =
         [
-            Path.Combine(Sample, "AppHost", "bin", "Release", "net10.0", "AppHost.dll"),
+            Path.Combine(Sample, "AppHost", "bin", "Release", "net11.0", "AppHost.dll"),
             $"--Shop:DataDirectory={data}", $"--Shop:NodePort={port}", $"--Shop:SiloPort={port + 3}",
             $"--Shop:GatewayPort={port + 6}",
         ];
@@ -81,7 +81,7 @@ public sealed class AspireTests : IDisposable
         var (data, port) = (_scope.PathOf("data"), _scope.NextPorts(10));
         string[] run =
         [
-            Path.Combine(Sample, "AppHost", "bin", "Release", "net10.0", "AppHost.dll"),
+            Path.Combine(Sample, "AppHost", "bin", "Release", "net11.0", "AppHost.dll"),
             $"--Shop:DataDirectory={data}", $"--Shop:SiloPort={port}", $"--Shop:GatewayPort={port + 3}",
             .. servers.Select((server, slot) => $"--ConnectionStrings:db{slot}={server.ConnectionString}"),
         ];
@@ -100,12 +100,12 @@ public sealed class AspireTests : IDisposable
                 "--disable-build-servers", "-p:RunAnalyzers=false", "-p:EnforceCodeStyleInBuild=false");
         }
 
-        await Precompiler.ApplyAsync(Path.Combine(Sample, "Shop", "bin", "Release", "net10.0"));
+        await Precompiler.ApplyAsync(Path.Combine(Sample, "Shop", "bin", "Release", "net11.0"));
     }
 
     /// <summary>Returns the variables of the section <c>CasPaxos:Cluster</c>, without this prefix.</summary>
     private static async Task<Dictionary<string, object>> SettingsOfAsync(
-        ProjectResource resource, IDistributedApplicationBuilder builder, string prefix = "CasPaxos__Cluster__")
+        IResource resource, IDistributedApplicationBuilder builder, string prefix = "CasPaxos__Cluster__")
     {
         var context = new EnvironmentCallbackContext(builder.ExecutionContext, resource);
         foreach (var annotation in resource.Annotations.OfType<EnvironmentCallbackAnnotation>().ToList())

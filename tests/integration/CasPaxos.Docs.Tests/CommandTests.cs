@@ -124,8 +124,10 @@ public sealed class CommandTests(ITestOutputHelper output)
                 continue;
             }
 
+            // Any silo may answer a production check, and each new one compares the clocks at its own time.
             var clock = Stopwatch.StartNew();
-            var (exitCode, printed) = await reader.Shell.RunAsync(text);
+            var (exitCode, printed) = await Eventually.ReachedAsync(
+                () => reader.Shell.RunAsync(text), static run => !run.Printed.Contains("not measured yet"));
             output.WriteLine($"{clock.Elapsed.TotalSeconds,5:N1} s  {block.Text}\n{printed}");
             var report = $"{block.Page}:{block.Line} of {manual} ended with {exitCode}:\n{text}\n\n{printed}";
             Assert.True(exitCode == 0, report);

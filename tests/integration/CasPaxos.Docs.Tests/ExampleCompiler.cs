@@ -64,5 +64,10 @@ internal static class ExampleCompiler
         [CSharpSyntaxTree.ParseText(GlobalUsings, Language), CSharpSyntaxTree.ParseText(example, Language)],
         Assemblies,
         new CSharpCompilationOptions(
-            OutputKind.ConsoleApplication, nullableContextOptions: NullableContextOptions.Enable));
+            OutputKind.ConsoleApplication,
+            nullableContextOptions: NullableContextOptions.Enable,
+
+            // As in the SDK, a library may be built for an earlier version of another one.
+            specificDiagnosticOptions:
+                [new("CS1701", ReportDiagnostic.Suppress), new("CS1702", ReportDiagnostic.Suppress)]));
 }

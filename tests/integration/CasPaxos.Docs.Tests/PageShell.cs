@@ -230,5 +230,5 @@ internal sealed class PageShell : IAsyncDisposable, ILeftover
             .First(File.Exists);
 
     private static string Built(string project, string file) =>
-        Checkout.PathOf(project, "bin", "Release", "net10.0", file);
+        Checkout.PathOf(project, "bin", "Release", "net11.0", file);
 }

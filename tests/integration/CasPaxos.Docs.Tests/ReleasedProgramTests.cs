@@ -9,7 +9,9 @@ namespace CasPaxos.Docs.Tests;
 [Collection(CommandTests.OneAtATime)]
 public sealed partial class ReleasedProgramTests(ProgramDatabases databases) : IClassFixture<ProgramDatabases>
 {
-    /// <summary>It needs Aspire's SDK and two further projects, so it is only compiled.</summary>
+    /// <summary>
+    /// It needs Aspire's SDK and two further projects, so it is only compiled. Aspire has made its AddProject obsolete.
+    /// </summary>
     private const string NotRun = "src/CasPaxos.Aspire.Hosting/README.md 1";
 
     private const int Crashed = 134;
@@ -95,6 +97,7 @@ public sealed partial class ReleasedProgramTests(ProgramDatabases databases) : I
         [],
         from program in ListChanged(manual => manual.Programs.Concat(manual.ContinuedPrograms))
         from error in ExampleCompiler.Errors(program.Text)
+        where !(program.Name == NotRun && error.Contains("warning CS0618") && error.Contains(".AddProject("))
         select $"{program.Name} of {program.Release}: {error}");
 
     [Fact]

@@ -20,11 +20,11 @@ public sealed class TemplateDatabaseTests
         await shell.SucceedAsync("dotnet nuget add source ~/caspaxos-feed && dotnet new install CasPaxos.Templates");
         Assert.DoesNotContain(": warning ", await shell.SucceedAsync(
             $"dotnet new caspaxos --store {store} -o 'a café/Shop' && cd 'a café/Shop' && dotnet build Shop.csproj"));
-        await Precompiler.ApplyAsync(Path.Combine(shell.Folder.FullName, "a café/Shop/bin/Debug/net10.0"));
+        await Precompiler.ApplyAsync(Path.Combine(shell.Folder.FullName, "a café/Shop/bin/Debug/net11.0"));
         var port = shell.Scope.NextPorts(10);
         var options = $"--urls=http://127.0.0.1:{port} --Orleans:Endpoints:SiloPort={port + 1} " +
             $"--Orleans:Endpoints:GatewayPort={port + 2} --LocalDatabases:Port={port + 3}";
-        var (run, program) = ($"dotnet run --no-build -- {options}", $"dotnet bin/Debug/net10.0/Shop.dll {options}");
+        var (run, program) = ($"dotnet run --no-build -- {options}", $"dotnet bin/Debug/net11.0/Shop.dll {options}");
         var local = $"{program} --environment=Development";
         if (product == DatabaseProduct.Postgres && Processes.IsRoot)
         {
@@ -88,7 +88,7 @@ public sealed class TemplateDatabaseTests
 
         Assert.EndsWith("""["pears"]""", await shell.SucceedAsync($"""
             CASPAXOS_DIRECT=$(cat ~/machine/db[012] | paste -sd '|') \
-              dotnet '{Checkout.PathOf("client", "bin", "Release", "net10.0", "caspaxos-cli.dll")}' init
+              dotnet '{Checkout.PathOf("client", "bin", "Release", "net11.0", "caspaxos-cli.dll")}' init
             curl -fs --retry 180 --retry-delay 1 127.0.0.1:{port}/health/ready
             curl -fsS -X POST 127.0.0.1:{port}/baskets/ada/pears && curl -fsS 127.0.0.1:{port}/baskets/ada
             """));

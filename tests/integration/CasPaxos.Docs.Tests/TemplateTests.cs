@@ -79,7 +79,7 @@ public sealed class TemplateTests
         Assert.Matches("Failed: +0, Passed: +1,", await RunAsync(shell, $"DOTNET_CLI_UI_LANGUAGE=en {blocks[2]}"));
         await RunAsync(shell, $"dotnet msbuild '{Name}.csproj' -t:AddCaspaxosCommand -p:PublishDir=$HOME/image/");
         await DeployAsync(shell);
-        await RunOnWindowsAsync(Path.Combine(shell.Folder.FullName, Name, "bin", "Debug", "net10.0", $"{Name}.dll"));
+        await RunOnWindowsAsync(Path.Combine(shell.Folder.FullName, Name, "bin", "Debug", "net11.0", $"{Name}.dll"));
     }
 
     private static async Task RunOnWindowsAsync(string assembly)
@@ -124,7 +124,7 @@ public sealed class TemplateTests
             for name in cluster client ops backup-key; do (umask 077; openssl rand -hex 32 >$name); done
             export CasPaxos__Cluster__AllowSharedServer=true CasPaxos__Cluster__AllowAnyFileSystem=true
             for i in 0 1 2; do
-              dotnet ~/'{{Name}}/bin/Debug/net10.0/{{Name}}.dll' --Silo:HttpUrl=http://127.0.0.1:{{http}}$i \
+              dotnet ~/'{{Name}}/bin/Debug/net11.0/{{Name}}.dll' --Silo:HttpUrl=http://127.0.0.1:{{http}}$i \
                 --CasPaxos:Cluster:Node=https://127.0.0.1:{{node}}$i --CasPaxos:Cluster:Zone=zone-$i \
                 --CasPaxos:Cluster:DataDirectory=node$i --Orleans:Endpoints:AdvertisedIPAddress=127.0.0.1 \
                 --Orleans:Endpoints:SiloPort={{orleans}}$i --Orleans:Endpoints:GatewayPort={{orleans}}$((i + 5)) &
@@ -140,8 +140,8 @@ public sealed class TemplateTests
                 --cluster-id "$(sed -n 's/.*"ClusterId": "\(.*\)"/\1/p' appsettings.json)" --token-file ops \
                 --tls-certificate ops.pem --timeout 60 --skip replicas,spare,disks,backup,settings
             }
-            while [[ $(check) == *'not measured yet'* ]]; do sleep 2; done # New silos have not compared their clocks.
-            check
+            # Any silo may answer, and each new one compares the clocks at its own time. So the last answer counts.
+            until check | tee answer; do grep -q 'not measured yet' answer || exit; sleep 2; done
             """);
 
         Assert.Contains("""{"pears":1}""", printed);

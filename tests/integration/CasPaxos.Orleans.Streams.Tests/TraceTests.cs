@@ -27,7 +27,7 @@ public sealed class TraceTests : IClassFixture<TraceTests.Traced>, IDisposable
 
             // As OpenTelemetry's default: each new trace is sampled, and a child follows its parent.
             Sample = static (ref options) =>
-                options.Parent == default || options.Parent.TraceFlags == ActivityTraceFlags.Recorded
+                options.Parent == default || options.Parent.TraceFlags.HasFlag(ActivityTraceFlags.Recorded)
                     ? ActivitySamplingResult.AllDataAndRecorded
                     : ActivitySamplingResult.PropagationData,
         };

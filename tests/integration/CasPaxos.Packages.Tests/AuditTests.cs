@@ -90,7 +90,7 @@ public sealed class AuditTests : IDisposable
         var project = _scope.PathOf("Audited.csproj");
         await File.WriteAllTextAsync(project, $"""
             <Project Sdk="Microsoft.NET.Sdk">
-              <PropertyGroup><TargetFramework>net10.0</TargetFramework></PropertyGroup>
+              <PropertyGroup><TargetFramework>net11.0</TargetFramework></PropertyGroup>
               <ItemGroup><PackageReference Include="xunit" Version="{XunitVersion()}" /></ItemGroup>
             </Project>
             """);

@@ -19,8 +19,8 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
             var files = archive.Entries.Select(entry => entry.FullName).ToHashSet();
             var name = Path.GetFileName(package)[..^$".{PackageFeed.Version}.nupkg".Length];
             Assert.Contains("README.md", files);
-            Assert.Contains($"lib/net10.0/{name}.dll", files);
-            Assert.Contains($"lib/net10.0/{name}.xml", files);
+            Assert.Contains($"lib/net11.0/{name}.dll", files);
+            Assert.Contains($"lib/net11.0/{name}.xml", files);
             Assert.True(File.Exists(Path.ChangeExtension(package, ".snupkg")), $"{name} has no symbols");
 
             using var nuspec = archive.GetEntry($"{name}.nuspec")!.Open();

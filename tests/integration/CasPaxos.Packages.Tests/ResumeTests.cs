@@ -10,7 +10,7 @@ public sealed class ResumeTests : IDisposable
         """
         unset CI CASPAXOS_INPUTS SEEDS TIME_LIMIT
         export PATH=$PWD/programs:$PATH JOBS=1 RAN=$PWD/ran
-        mkdir -p programs checkout/{scripts,docs,tests} checkout/{Code,Pages}/bin/Release/net10.0
+        mkdir -p programs checkout/{scripts,docs,tests} checkout/{Code,Pages}/bin/Release/net11.0
         cat >programs/dotnet <<'END'
         #!/usr/bin/env bash
         [ "$1" = test ] || exit 0
@@ -26,7 +26,7 @@ public sealed class ResumeTests : IDisposable
         chmod +x ../programs/dotnet scripts/*.sh
         touch tests/times.txt
         printf '"%s"\n' Code/Code.Tests.csproj Pages/Pages.Tests.csproj >CasPaxos.Orleans.sln
-        code=Code/bin/Release/net10.0/Code.Tests.dll pages=Pages/bin/Release/net10.0/Pages.Tests.dll
+        code=Code/bin/Release/net11.0/Code.Tests.dll pages=Pages/bin/Release/net11.0/Pages.Tests.dll
         echo true >$code
         echo 'echo docs >"$CASPAXOS_INPUTS/1"' >$pages
         run() {

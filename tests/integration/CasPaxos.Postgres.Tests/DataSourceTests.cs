@@ -100,10 +100,7 @@ public sealed class DataSourceTests(SharedServer shared)
         await using var cluster = await OpenAsync(database, new PostgresAcceptorOptions
         {
             ConfigureDataSource = (_, builder) =>
-            {
-                builder.ConnectionStringBuilder.Options = "-c synchronous_commit=off -c statement_timeout=0";
-                builder.ConnectionStringBuilder.Multiplexing = true;
-            },
+                builder.ConnectionStringBuilder.Options = "-c synchronous_commit=off -c statement_timeout=0",
         });
         var status = await cluster.StatusAsync();
 
@@ -146,16 +143,13 @@ public sealed class DataSourceTests(SharedServer shared)
     }
 
     [Fact]
-    public async Task A_data_source_of_several_hosts_or_that_multiplexes_is_refused()
+    public async Task A_data_source_of_several_hosts_is_refused()
     {
         await using var several = new NpgsqlDataSourceBuilder("Host=a,b").BuildMultiHost();
-        await using var multiplexing = NpgsqlDataSource.Create("Host=a;Multiplexing=true");
 
         var hosts = await Assert.ThrowsAsync<ArgumentException>(() => PostgresCluster.OpenAsync([several]));
-        var shares = await Assert.ThrowsAsync<ArgumentException>(() => PostgresCluster.OpenAsync([multiplexing]));
 
         Assert.Contains("exactly one host", hosts.Message, StringComparison.Ordinal);
-        Assert.Contains("Multiplexing", shares.Message, StringComparison.Ordinal);
     }
 
     /// <summary>Makes a cluster with one slot, in its own database.</summary>

@@ -18,7 +18,7 @@ internal sealed class TestAcceptor : IAcceptor, IAsyncDisposable
     {
         ConnectionString = connectionString;
         _cluster = cluster;
-        _inspector = NpgsqlDataSource.Create(connectionString);
+        _inspector = NpgsqlDataSource.Create(Connections.Parse(connectionString, slot: 0).ConnectionString);
     }
 
     public string ConnectionString { get; }

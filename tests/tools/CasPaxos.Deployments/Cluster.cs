@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using System.Security.Cryptography;
 using System.Text.Json;
 using CasPaxos.Testing;
@@ -127,7 +126,7 @@ internal sealed class Cluster(string database) : IAsyncDisposable
 
     private async Task<string> RunCommandAsync(string[] arguments, Dictionary<string, string> settings)
     {
-        var program = Checkout.PathOf("client/bin/Release/net10.0/caspaxos-cli.dll");
+        var program = Checkout.PathOf("client/bin/Release/net11.0/caspaxos-cli.dll");
         (settings["CASPAXOS_CONTEXT"], settings["CASPAXOS_TIMEOUT"]) = (_folder.PathOf("context"), "60");
         await using var command = new LoggedProcess(
             _folder.PathOf($"{Guid.NewGuid():n}.log"), ["dotnet", program, .. arguments], settings);

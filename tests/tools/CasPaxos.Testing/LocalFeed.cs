@@ -50,7 +50,8 @@ public sealed class LocalFeed : IDisposable
     {
         var projects = from project in Directory.GetDirectories(pathOf("src"))
                        let name = Path.GetFileName(project)
-                       where File.Exists(Path.Combine(project, "bin", "Release", "net10.0", $"{name}.dll"))
+                       where Directory.Exists(Path.Combine(project, "bin", "Release"))
+                           && File.Exists(Path.Combine(ReleaseBuild.OutputOf(project), $"{name}.dll"))
                        select $"src\\{name}\\{name}.csproj";
         projects = projects.Concat(tools);
         var filter = _folder.PathOf("built.slnf");

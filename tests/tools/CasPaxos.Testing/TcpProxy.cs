@@ -42,10 +42,14 @@ public sealed class TcpProxy : IAsyncDisposable
     /// <summary>Starts to listen on a free port.</summary>
     /// <param name="targetPort">The port of the server.</param>
     /// <param name="address">The address on which the proxy listens; null for 127.0.0.1.</param>
-    public TcpProxy(int targetPort, IPAddress? address = null)
+    /// <param name="port">
+    /// 0 lets the system choose. A proxy that will <see cref="ListenAgain"/> needs one of <see cref="FreePorts"/>,
+    /// because the system may give its own ports to others meanwhile.
+    /// </param>
+    public TcpProxy(int targetPort, IPAddress? address = null, int port = 0)
     {
         (_target, _address) = (targetPort, address ?? IPAddress.Loopback);
-        _listener = new TcpListener(_address, 0);
+        _listener = new TcpListener(_address, port);
         _listener.Start();
         Port = ((IPEndPoint)_listener.LocalEndpoint).Port;
         _accepting = AcceptAsync(_listener);

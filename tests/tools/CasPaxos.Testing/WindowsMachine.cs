@@ -122,7 +122,7 @@ public sealed class WindowsMachine : IDisposable
                from file in library.Value!["runtime"]?.AsObject() ?? []
                let package = (string?)deps["libraries"]![library.Key]!["path"]
                from folder in package is null
-                   ? projects.Select(static project => $"{project}/obj/Release/net10.0")
+                   ? projects.Select(static project => $"{project}/obj/Release/net11.0")
                    : [$"{packages}/{package}"]
                where File.Exists($"{folder}/{file.Key}")
                select $"{folder}/{file.Key}";

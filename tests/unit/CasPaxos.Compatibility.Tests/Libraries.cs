@@ -59,7 +59,7 @@ internal sealed class Libraries
     private static MetadataReference Read(string package)
     {
         using var archive = ZipFile.OpenRead(package);
-        using var library = archive.GetEntry($"lib/net10.0/{Path.GetFileNameWithoutExtension(package)}.dll")!.Open();
+        using var library = archive.Entries.Single(static entry => Path.GetExtension(entry.Name) == ".dll").Open();
         using var bytes = new MemoryStream();
         library.CopyTo(bytes);
         return MetadataReference.CreateFromImage(bytes.ToArray());

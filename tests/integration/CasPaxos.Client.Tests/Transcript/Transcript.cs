@@ -11,7 +11,6 @@ namespace CasPaxos.Client.Tests;
 internal sealed class Transcript(string text)
 {
     private const string Sources = "tests/integration/CasPaxos.Client.Tests/Transcript";
-    private const string Built = "bin/Release/net10.0";
 
     private static readonly ConcurrentDictionary<string, Task<Transcript>> Recorded = [];
 
@@ -77,7 +76,7 @@ internal sealed class Transcript(string text)
     private static async Task<(string Cli, string Silo)> BuildAsync(string commit)
     {
         var folder = await Baseline.BuildCommandsAsync(commit);
-        return (Path.Combine(folder, "client", Built), Path.Combine(folder, "silo", Built));
+        return (ReleaseBuild.OutputOf($"{folder}/client"), ReleaseBuild.OutputOf($"{folder}/silo"));
     }
 
     /// <summary>Compiles the application against the libraries of a build's silo, and runs it with them.</summary>

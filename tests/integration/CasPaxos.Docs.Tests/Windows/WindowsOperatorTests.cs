@@ -44,7 +44,8 @@ public sealed class WindowsOperatorTests : IDisposable
             sed 's/$/\r/' ca.crt | iconv -t UTF-16 >'ж ca.crt'
             url=https://127.0.0.1:{{_port}} gateway=127.0.0.1:{{_port + 2}}; unset CASPAXOS_DIRECT
             node $url a --CasPaxos:Cluster:Nodes:0=$url --Silo:Tls:CertificatePath=silo.crt --Silo:Tls:SiloName=silo \
-                --Silo:Tls:CertificateKeyPath=silo.key --Silo:Tls:AuthorityPath=ca.crt
+                --Silo:Tls:CertificateKeyPath=silo.key --Silo:Tls:AuthorityPath=ca.crt \
+                --Silo:Tls:RequireClientCertificate=false # .NET sends one when Windows asks, and Wine never asks.
             export CASPAXOS_TLS_CERTIFICATE='ж key.pfx' CASPAXOS_TLS_PASSWORD=secret CASPAXOS_TLS_HOST=silo
             export DOTNET_STARTUP_HOOKS=$hook
             try 0 slot init --direct $url --tls-ca 'ж ca.crt'

@@ -24,7 +24,9 @@ finish() {
 trap finish EXIT
 
 mkdir -p "$work/writer" "$out"
-[ -d "$work/src" ] || git -C "$(git -C "$here" rev-parse --show-toplevel)" archive "$commit" | tar x -C "$work"
+[ -d "$work/src" ] || git -C "$(git -C "$here" rev-parse --show-toplevel)" archive "$commit" |
+    tar x -C "$work" --exclude=global.json
+export DOTNET_ROLL_FORWARD=Major # The commit may be for an older .NET than the machine has.
 if [ "$commit" = b524865 ]; then
     symbol=FIRST clusters="postgres storage mixed" libraries="AdoNet Clustering Reminders"
 else
@@ -59,8 +61,8 @@ cat >"$work/writer/Writer.csproj" <<PROJECT
   </ItemGroup>
 </Project>
 PROJECT
-${BUILD:-dotnet build -c Release} "$work/writer"
-[ "$symbol" = FIRST ] || ${BUILD:-dotnet build -c Release} "$work/client"
+${BUILD:-dotnet build -c Release -p:TreatWarningsAsErrors=false} "$work/writer"
+[ "$symbol" = FIRST ] || ${BUILD:-dotnet build -c Release -p:TreatWarningsAsErrors=false} "$work/client"
 
 chmod 755 "$run"
 install -d -m 777 "$run/server"
@@ -90,9 +92,9 @@ fi
 
 # Later releases store their addresses, and the socket's folder will never exist again. b524865 cannot use sockets.
 connection="Host=$([ "$symbol" = FIRST ] && echo 127.0.0.1 || echo "$PGHOST");Port=$PGPORT;Username=postgres"
-dotnet "$work/writer/bin/Release/net10.0/Writer.dll" "$connection" "$out" "$run/node" "$mariadb"
+dotnet "$work"/writer/bin/Release/net*/Writer.dll "$connection" "$out" "$run/node" "$mariadb"
 if [ "$symbol" != FIRST ]; then
-    cli=(dotnet "$work/client/bin/Release/net10.0/caspaxos-cli.dll")
+    cli=(dotnet "$work"/client/bin/Release/net*/caspaxos-cli.dll)
     direct=(--allow-shared-server --timeout 60 --direct "$connection;Database=postgres0"
         --direct "$connection;Database=postgres1" --direct "$connection;Database=postgres2")
     caspaxos() { "${cli[@]}" "$@" "${direct[@]}"; }

@@ -1,4 +1,5 @@
 using System.Net;
+using CasPaxos.Orleans.Zones;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -14,12 +15,17 @@ public sealed class ZoneTests
     public async Task New_grains_run_on_all_silos_of_the_callers_zone_unless_they_ask_for_another_place()
     {
         await using var scope = new TestScope();
-        var cluster = await StartAsync(scope, "abb", static silo => silo.Services.Insert(
-            silo.Services.ToList().FindIndex(static one => one.ServiceType == typeof(PlacementStrategy)) + 1,
-            ServiceDescriptor.Singleton<PlacementStrategy, RandomPlacement>()));
+
+        // Orleans' own default chooses by load, and may put all grains on one silo of the zone.
+        var cluster = await StartAsync(scope, "abb", placement: new RandomPlacement());
+        var placement = Assert.IsType<CallerZonePlacement>(cluster[0].GetRequiredService<PlacementStrategy>());
+        Assert.IsType<RandomPlacement>(placement.Within);
         var (ofA, ofB) = (GrainsOf(await cluster.ConnectAsync("a")), GrainsOf(await cluster.ConnectAsync(" b ")));
 
-        await Eventually.HoldsAsync(async () => await PlaceAsync(cluster.GrainsOf(1)) == "silo-1 silo-2");
+        // A silo places grains on another only after it has fetched that one's manifest, which it does by itself.
+        await Eventually.HoldsAsync(() => Task.FromResult(Enumerable.Range(0, 3).All(silo =>
+            cluster[silo].GetRequiredService<IClusterManifestProvider>().Current.Silos.Count == 3)));
+        Assert.Equal("silo-1 silo-2", await PlaceAsync(cluster.GrainsOf(1)));
         Assert.Equal("silo-0", await PlaceAsync(ofA));
         Assert.Equal("silo-1 silo-2", await PlaceAsync(ofB));
         Assert.Contains("b", await Task.WhenAll(Enumerable.Range(0, 60)
@@ -147,9 +153,10 @@ public sealed class ZoneTests
         }
     }
 
-    private static async Task<ZonedCluster> StartAsync(TestScope scope, string zones, Action<ISiloBuilder>? more = null)
+    private static async Task<ZonedCluster> StartAsync(
+        TestScope scope, string zones, Action<ISiloBuilder>? more = null, PlacementStrategy? placement = null)
     {
-        var cluster = new ZonedCluster(scope, zones, members: 1);
+        var cluster = new ZonedCluster(scope, zones, members: 1) { Placement = placement };
         cluster.Configure = silo =>
         {
             InProcessCluster.BePatient(silo);

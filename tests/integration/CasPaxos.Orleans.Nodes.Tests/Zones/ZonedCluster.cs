@@ -33,12 +33,15 @@ internal sealed class ZonedCluster
         Port Open(TimeSpan delay)
         {
             var inner = scope.NextPort();
-            return new(inner, scope.AddServer(new TcpProxy(inner) { Delay = delay / 2 }));
+            return new(inner, scope.AddServer(new TcpProxy(inner, port: scope.NextPort()) { Delay = delay / 2 }));
         }
     }
 
     /// <summary>Adds to the silos that start from now on.</summary>
     public Action<ISiloBuilder>? Configure { get; set; }
+
+    /// <summary>The application's default placement, which must be registered before the cluster.</summary>
+    public PlacementStrategy? Placement { get; init; }
 
     public RecordingLogger Log { get; } = new();
 
@@ -114,6 +117,11 @@ internal sealed class ZonedCluster
         builder.Logging.AddProvider(Log).SetMinimumLevel(LogLevel.Warning);
         builder.UseOrleans(silo =>
         {
+            if (Placement is not null)
+            {
+                silo.Services.AddSingleton(Placement);
+            }
+
             silo.Configure<SiloOptions>(names => names.SiloName = $"silo-{number}");
             silo.Configure<EndpointOptions>(ports =>
             {

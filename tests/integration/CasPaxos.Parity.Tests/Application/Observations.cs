@@ -68,7 +68,7 @@ internal sealed class Observations : IIncomingGrainCallFilter, IOutgoingGrainCal
     /// <summary>Decides as OpenTelemetry's parent-based sampler. Only some requests are not sampled.</summary>
     private static ActivitySamplingResult Sample(ref ActivityCreationOptions<ActivityContext> span) =>
         span.Name == Unsampled ? ActivitySamplingResult.PropagationData
-        : span.Parent == default || span.Parent.TraceFlags == ActivityTraceFlags.Recorded
+        : span.Parent == default || span.Parent.TraceFlags.HasFlag(ActivityTraceFlags.Recorded)
             ? ActivitySamplingResult.AllDataAndRecorded
         : span.Parent.IsRemote ? ActivitySamplingResult.PropagationData
         : ActivitySamplingResult.None;

@@ -104,8 +104,18 @@ public sealed class Cluster : IAsyncDisposable
         var seen = new HashSet<SiloAddress>();
         await Eventually.HoldsAsync(async () =>
         {
-            seen.UnionWith(await Task.WhenAll(
-                Enumerable.Range(0, 8).Select(_ => Client.GetGrain<IDeskGrain>(NewKey()).WhereAsync())));
+            try
+            {
+                seen.UnionWith(await Task.WhenAll(
+                    Enumerable.Range(0, 8).Select(_ => Client.GetGrain<IDeskGrain>(NewKey()).WhereAsync())));
+            }
+            catch (Exception lost) when (lost is TimeoutException or SiloUnavailableException)
+            {
+                // On any provider, calls can be lost shortly after a kill. Every silo must answer again, so that the
+                // eviction of a living one still fails the test.
+                seen.Clear();
+            }
+
             return seen.Count == silos;
         });
         Addresses = [.. seen.OrderBy(address => Array.IndexOf(_ports, address.Endpoint.Port))];

@@ -98,7 +98,7 @@ internal static class Baseline
             Console.WriteLine($"Building {commit} in {folder}.");
             var archive = Path.Combine(Directory.CreateDirectory(folder).FullName, "source.tar");
             await Processes.RunAsync(Processes.Command("git", "-C", Checkout.Root, "archive", "-o", archive, commit));
-            await Processes.RunAsync(Processes.Command("tar", "-xf", archive, "-C", folder));
+            await Processes.RunAsync(Processes.Command("tar", "-xf", archive, "-C", folder, ReleaseBuild.AnySdk));
             var target = Directory.CreateDirectory(Path.Combine(folder, project));
             if (sources.Length > 0)
             {
@@ -108,11 +108,14 @@ internal static class Baseline
 
             Array.ForEach(sources, file => File.Copy(file, Path.Combine(target.FullName, Path.GetFileName(file))));
             await Processes.RunAsync(Processes.Command(
-                "dotnet", "build", target.FullName, "-c", "Release", "-p:RunAnalyzers=false",
-                $"-p:SourceRevisionId={commit}", "-nodeReuse:false"));
+                "dotnet",
+                [
+                    "build", target.FullName, .. ReleaseBuild.Options, $"-p:SourceRevisionId={commit}",
+                    "-nodeReuse:false",
+                ]));
             await File.WriteAllTextAsync(built, text);
         }
 
-        return Path.Combine(folder, project, "bin", "Release", "net10.0");
+        return ReleaseBuild.OutputOf(Path.Combine(folder, project));
     }
 }

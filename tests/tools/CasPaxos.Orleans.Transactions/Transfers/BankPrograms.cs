@@ -24,7 +24,7 @@ internal static class BankPrograms
 
     private static async Task<string> BuildAsync(LocalFeed feed, Lazy<Task> packed, string folder, string? libraries)
     {
-        var output = Path.GetFullPath(Path.Combine(folder, "bin", "Release", "net10.0"));
+        var output = Path.GetFullPath(Path.Combine(folder, "bin", "Release", "net11.0"));
         var program = Path.Combine(output, "Bank.dll");
         if (File.Exists(program))
         {

@@ -85,7 +85,16 @@ internal sealed class ModelFilter(StreamHost host, QueueWorld world, ModelOperat
         return _consumers.Await(cursor, new($"{attempt}"), index);
     }
 
-    void ILogger.Log(params object[] values) => host.Reports.Lines.Add(string.Join(' ', values));
+    void ILogger.Log<TState>(
+        LogLevel logLevel,
+        EventId eventId,
+        TState state,
+        Exception? exception,
+        Func<TState, Exception?, string> formatter) => host.Reports.Lines.Add(formatter(state, exception));
+
+    bool ILogger.IsEnabled(LogLevel logLevel) => true;
+
+    IDisposable? ILogger.BeginScope<TState>(TState state) => null;
 }
 
 /// <summary>An attempt to deliver an entry.</summary>

@@ -6,16 +6,17 @@ namespace CasPaxos.Orleans.Streaming;
 /// <summary>Stands in for the code that the generator of log messages writes.</summary>
 internal sealed partial class StuckReporter
 {
-    private readonly ILogger _logger = logger;
-
     private partial void LogStuck(string consumer, string stream, string provider, string id, string reason) =>
-        _logger.Log(consumer, stream, provider, id, reason);
+        Write(consumer, stream, provider, id, reason);
 
     private partial void LogDropped(ConsumerRequest request, string id, string provider) =>
-        _logger.Log(request, id, provider);
+        Write(request, id, provider);
 
     private partial void LogFailed(LogLevel level, QueueName queue, string problem) =>
-        _logger.Log(level, queue, problem);
+        Write(level, queue, problem);
+
+    private void Write(params object[] values) =>
+        logger.Log(LogLevel.Warning, default, values, null, static (all, _) => string.Join(' ', all));
 }
 
 internal static class EventBatchTokens
