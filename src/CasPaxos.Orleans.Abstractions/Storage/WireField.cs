@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using System.Text;
 
 namespace CasPaxos.Orleans.Storage;
@@ -70,6 +71,10 @@ internal sealed class WireField
     /// <summary>True for null, zero, false, an empty text and an empty list.</summary>
     public bool IsEmpty => Content is { Number: 0, Bytes.IsEmpty: true, Groups: [] }
         || (Type is null && Content.Groups is [[]]);
+
+    /// <summary>Returns the content for a decimal, as a substitute in a <see cref="WireWriter"/>.</summary>
+    public static WireField Of(decimal number) =>
+        new() { Kind = WireKind.Bytes, Bytes = MemoryMarshal.AsBytes([number]).ToArray() };
 
     /// <summary>Returns a field with another id, for which a <see cref="WireWriter"/> writes this content.</summary>
     public WireField WithId(long id) =>

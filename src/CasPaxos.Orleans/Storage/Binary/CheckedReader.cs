@@ -18,11 +18,20 @@ internal sealed class CheckedReader(Serializer serializer, BinaryInspector inspe
     {
         var lines = record.Shape.Span;
         var comparison = TrySkipLine(ref lines, typeof(T)) ? null : RequireReadable<T>(record);
+        return Deserialize<T>(record, comparison, lines);
+    }
+
+    private (T? State, KeptMembers? Kept) Deserialize<T>(
+        GrainStateRecord record, ShapeComparison? comparison, ReadOnlySpan<byte> lines)
+    {
+        var payload = comparison is { Substitutes.Count: > 0 }
+            ? new WireWriter(comparison.Root!, comparison.Substitutes).ToArray()
+            : record.Payload.Span;
         using var session = serializer.SessionPool.GetSession();
         T? state;
         try
         {
-            state = serializer.Deserialize<T>(record.Payload.Span, session);
+            state = serializer.Deserialize<T>(payload, session);
         }
         catch (Exception) when (comparison is null)
         {
@@ -30,9 +39,13 @@ internal sealed class CheckedReader(Serializer serializer, BinaryInspector inspe
             throw;
         }
 
-        if (!AreNamedTypesUnchanged(lines, session.ReferencedTypes))
+        if (comparison is null && !AreNamedTypesUnchanged(lines, session.ReferencedTypes))
         {
-            comparison ??= RequireReadable<T>(record);
+            comparison = RequireReadable<T>(record);
+            if (comparison.Substitutes.Count > 0)
+            {
+                return Deserialize<T>(record, comparison, lines);
+            }
         }
 
         return (state, comparison is { UnknownFields.Count: > 0 } ? new(comparison, session.ReferencedObjects) : null);

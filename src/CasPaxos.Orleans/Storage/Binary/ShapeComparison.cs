@@ -50,6 +50,9 @@ internal sealed class ShapeComparison
     /// <summary>The objects and collections that a read creates.</summary>
     public Dictionary<WireField, (ShapeType Stored, ShapeType Present)> Objects { get; } = [];
 
+    /// <summary>For each floating-point number that is now a decimal, the field to read in its place.</summary>
+    public Dictionary<WireField, WireField> Substitutes { get; } = [];
+
     private static string NameOf(Type type) => type.IsGenericType
         ? $"{type.Name.Split('`')[0]}<{string.Join(", ", type.GenericTypeArguments.Select(NameOf))}>"
         : type.Name;
@@ -181,6 +184,11 @@ internal sealed class ShapeComparison
 
     private void CompareContent(WireField field, ShapeType stored, ShapeType present, Site site)
     {
+        if (present.Runtime == typeof(decimal) && ValueChange.FindDecimal(field, stored) is { } number)
+        {
+            Substitutes[field] = WireField.Of(number);
+        }
+
         switch (present.Kind)
         {
             case ShapeKind.Abstract when field is not { Kind: WireKind.Bytes, Bytes.IsEmpty: true }

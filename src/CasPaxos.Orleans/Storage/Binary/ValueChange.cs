@@ -49,13 +49,31 @@ internal static class ValueChange
             : constant == number;
     }
 
+    /// <summary>Returns the decimal for a stored floating-point number; null for any other field.</summary>
+    public static decimal? FindDecimal(WireField field, ShapeType stored) =>
+        (WireValues.TryDecode(field, "Double") ?? WireValues.TryDecode(field, "Single")
+            ?? WireValues.TryDecode(field, stored.Name)) switch // Only the shape tells a Half from an integer.
+        {
+            double number => Decimals.TryRound(number),
+            float number => Decimals.TryRound(number),
+            System.Half number => Decimals.TryRound(number),
+            _ => null,
+        };
+
     /// <summary>Orleans converts between these types, and rounds without a word.</summary>
     private static bool Converts(object? value, string type) => value switch
     {
         System.Half number => Converts(number, type),
         float number => Converts(number, type),
         double number => Converts(number, type),
-        decimal number => Converts(number, type),
+        decimal number => number == type switch
+        {
+            "Half" => Decimals.TryRound((System.Half)number),
+            "Single" => Decimals.TryRound((float)number),
+            "Double" => Decimals.TryRound((double)number),
+            "Decimal" => number,
+            _ => null,
+        },
         _ => false,
     };
 
@@ -65,7 +83,7 @@ internal static class ValueChange
             "Half" => value.Equals(T.CreateSaturating(System.Half.CreateSaturating(value))),
             "Single" => value.Equals(T.CreateSaturating(float.CreateSaturating(value))),
             "Double" => value.Equals(T.CreateSaturating(double.CreateSaturating(value))),
-            "Decimal" => value.Equals(T.CreateSaturating(decimal.CreateSaturating(value))),
+            "Decimal" => Decimals.TryRound(value) is { } rounded && value.Equals(T.CreateSaturating(rounded)),
             _ => false,
         };
 }

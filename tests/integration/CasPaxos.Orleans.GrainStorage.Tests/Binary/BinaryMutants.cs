@@ -35,6 +35,14 @@ public sealed class BinaryMutants
             "A read compares only the declared types.",
             new Patch("CheckedReader.cs", "!lines.IsEmpty;", "false;")),
         new(
+            "binary-decimal-gets-binary-error",
+            "Orleans converts a stored double to a decimal.",
+            new Patch("CheckedReader.cs", "{ Substitutes.Count: > 0 }", "{ Substitutes.Count: < 0 }")),
+        new(
+            "binary-named-decimal-gets-binary-error",
+            "Orleans converts a stored double to a decimal, if a derived type has it.",
+            new Patch("CheckedReader.cs", "comparison.Substitutes.Count > 0", "false")),
+        new(
             "binary-move-counts-as-rename",
             "Members that have swapped their ids count as renamed.",
             new Patch("MemberChange.cs", "was.Name.StartsWith('#')", "true")),

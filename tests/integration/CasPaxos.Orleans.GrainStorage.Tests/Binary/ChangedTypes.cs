@@ -123,6 +123,14 @@ internal sealed class TripClassSwapped
 }
 
 [GenerateSerializer]
+[Alias("fare-old")]
+internal sealed record Fare(double Price, string Name, string SameName);
+
+[GenerateSerializer]
+[Alias("fare-new")]
+internal sealed record ExactFare(decimal Price, string Name, string SameName);
+
+[GenerateSerializer]
 [Alias("gone-old")]
 internal sealed record Gone(int Count);
 
