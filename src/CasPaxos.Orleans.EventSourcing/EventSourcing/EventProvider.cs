@@ -43,7 +43,11 @@ internal sealed class EventProvider(
 
     public LogClient Logs => _logs.Client;
 
-    public EventRecords Records => new(options.GrainStorageSerializer);
+    public EventRecords Records => new(
+        options.GrainStorageSerializer,
+        options.GrainStorageSerializer is OrleansGrainStorageSerializer
+            ? new(services.GetRequiredService<Serializer>())
+            : null);
 
     ILogViewAdaptor<TView, TEvent> ILogViewAdaptorFactory.MakeLogViewAdaptor<TView, TEvent>(
         ILogViewAdaptorHost<TView, TEvent> hostGrain,

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using CasPaxos.Orleans.Storage;
 using Orleans.Storage;
 
 namespace CasPaxos.Orleans.EventSourcing;
@@ -19,7 +20,9 @@ internal readonly record struct EventPosition(long Next, long Start, int StartVe
 /// The stored form of entries. An entry is an event, or an origin: a version and a state that replace everything
 /// before them. A clear is an origin without a state.
 /// </summary>
-internal sealed class EventRecords(IGrainStorageSerializer serializer)
+/// <param name="serializer">That of the events.</param>
+/// <param name="binary">Null unless it is Orleans' binary serializer.</param>
+internal sealed class EventRecords(IGrainStorageSerializer serializer, BinaryInspector? binary = null)
 {
     private const byte EventKind = 1;
     private const byte OriginKind = 2;
@@ -44,15 +47,16 @@ internal sealed class EventRecords(IGrainStorageSerializer serializer)
     }
 
     public TEvent ReadEvent<TEvent>(ReadOnlyMemory<byte> record) => record.Span is [EventKind, ..]
-        ? serializer.Deserialize<TEvent>(new BinaryData(record[1..]))!
+        ? Deserialize<TEvent>(record[1..])
         : throw new InvalidDataException("It is not an event, or a newer version of this package has written it.");
 
     public (int Version, TView State) ReadOrigin<TView>(ReadOnlyMemory<byte> record)
         where TView : new() =>
     (
         BinaryPrimitives.ReadInt32LittleEndian(record.Span[1..]),
-        record.Length == OriginHeadBytes
-            ? new TView()
-            : serializer.Deserialize<TView>(new BinaryData(record[OriginHeadBytes..]))!
+        record.Length == OriginHeadBytes ? new TView() : Deserialize<TView>(record[OriginHeadBytes..])
     );
+
+    private T Deserialize<T>(ReadOnlyMemory<byte> payload) =>
+        serializer.Deserialize<T>(new BinaryData(binary?.RoundDecimals(typeof(T), payload) ?? payload))!;
 }

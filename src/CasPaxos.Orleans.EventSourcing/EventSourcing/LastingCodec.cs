@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using CasPaxos.Orleans.Storage;
 using Orleans.Storage;
 
 namespace CasPaxos.Orleans.EventSourcing;
@@ -10,8 +11,12 @@ namespace CasPaxos.Orleans.EventSourcing;
 /// <param name="serializer">That of the events.</param>
 /// <param name="formerSerializers">The types of other serializers whose snapshots it reads too.</param>
 /// <param name="version">The setting <see cref="CasPaxosLogConsistencyOptions.SnapshotVersion"/>.</param>
+/// <param name="binary">Null unless the serializer is Orleans' binary one.</param>
 internal sealed class LastingCodec<TView>(
-    IGrainStorageSerializer serializer, IEnumerable<string> formerSerializers, int version)
+    IGrainStorageSerializer serializer,
+    IEnumerable<string> formerSerializers,
+    int version,
+    BinaryInspector? binary = null)
     where TView : class
 {
     /// <summary>Format 1 is the cache of <see cref="SnapshotCodec{TView}"/>. Release 0.3 refuses any other.</summary>
@@ -93,7 +98,7 @@ internal sealed class LastingCodec<TView>(
     {
         try
         {
-            return serializer.Deserialize<TView>(new BinaryData(payload))
+            return serializer.Deserialize<TView>(new(binary?.RoundDecimals(typeof(TView), payload) ?? payload))
                 ?? throw new InvalidDataException("The serializer has returned null.");
         }
         catch (Exception failure)

@@ -14,23 +14,25 @@ internal sealed class RunningBuild
 
     private readonly CasPaxosLogConsistencyOptions _options;
     private readonly Type _state;
-    private readonly BinaryInspector? _binary;
 
     public RunningBuild(Type grain, Type state, Type events, CasPaxosLogConsistencyOptions options, Serializer binary)
     {
         (_options, _state) = (options, state);
-        _binary = options.GrainStorageSerializer is OrleansGrainStorageSerializer ? new(binary) : null;
+        Inspector = options.GrainStorageSerializer is OrleansGrainStorageSerializer ? new(binary) : null;
         Id = string.Concat(new[] { grain, state, events }.Select(one => $"{one.Module.ModuleVersionId:N}").Distinct());
         Effects = options.SnapshotEvents == 0 ? null : new(type => FindOverload(grain, state, type), IsAccepted);
-        Marks = new(state, options.SnapshotVersion, isBinary: _binary is not null)
+        Marks = new(state, options.SnapshotVersion, isBinary: Inspector is not null)
         {
-            HasOwnSerializer = _binary is null && options.GrainStorageSerializer is not JsonGrainStorageSerializer,
+            HasOwnSerializer = Inspector is null && options.GrainStorageSerializer is not JsonGrainStorageSerializer,
             Effects = Effects,
         };
     }
 
     /// <summary>Changes when the assembly of the grain, the state or the events does.</summary>
     public string Id { get; init; }
+
+    /// <summary>Null unless the events have Orleans' binary serializer.</summary>
+    public BinaryInspector? Inspector { get; }
 
     public BuildMarks Marks { get; }
 
@@ -46,8 +48,8 @@ internal sealed class RunningBuild
     /// <summary>Returns what a stored event or state has, and this build would lose without consent.</summary>
     public IEnumerable<TrimHold> FindLosses<T>(LogState log, ReadOnlyMemory<byte> payload)
     {
-        var holds = _binary is not null
-            ? _binary.Inspect(typeof(T), payload)
+        var holds = Inspector is not null
+            ? Inspector.Inspect(typeof(T), payload)
                 .SelectMany(one => Marks.Name(log.Root.Metadata, new(HoldCause.LostMember, one.Type, one.Member)))
             : PayloadComparison.FindLosses<T>(_options.GrainStorageSerializer, payload)
                 .SelectMany(loss => Judge<T>(log, payload, loss));

@@ -36,6 +36,15 @@ internal sealed class BinaryInspector(Serializer serializer)
         Type type, ReadOnlyMemory<byte> payload, ReadOnlyMemory<byte> shape = default) =>
         [.. new ShapeComparison(this, new(shape.Span), type, payload).Problems];
 
+    /// <summary>
+    /// Returns what to read in place of a payload without a shape: the same, but with <see cref="Decimals"/> for the
+    /// floating-point numbers whose members have become decimals.
+    /// </summary>
+    public ReadOnlyMemory<byte> RoundDecimals(Type type, ReadOnlyMemory<byte> payload) =>
+        new ShapeComparison(this, new([]), type, payload) is { Substitutes.Count: > 0 } comparison
+            ? new WireWriter(comparison.Root!, comparison.Substitutes).ToArray()
+            : payload;
+
     /// <summary>Returns the shape for a payload that names these types, in this order.</summary>
     public byte[] Describe(Type type, ReadOnlySpan<Type> named)
     {
