@@ -55,7 +55,7 @@ internal sealed partial class GrainView<TContext>(QueryDefinition definition, IS
         if (_file is null)
         {
             using var model = CreateModel();
-            var schema = new ViewSchema(source, model.Database.GenerateCreateScript());
+            var schema = new ViewSchema(source, CreateScript.Of(model));
             _file = new(Folder.ChooseFile(Definition, schema), schema, Services);
         }
 

@@ -38,6 +38,15 @@ public sealed class ConverterTests(ConverterTests.Views views) : IClassFixture<C
     }
 
     [Fact]
+    public async Task A_computed_text_with_U0000_is_compared_as_a_text()
+    {
+        await using var db = await views.Shop.Get<IGrainView<MessageDb>>().OpenAsync(ShopFixture.Limit);
+        var (zero, padded) = ("\0", "1\0\0");
+
+        Assert.Equal(1, db.Messages.Count(row => row.Id.ToString().Replace("0", zero) == padded));
+    }
+
+    [Fact]
     public async Task A_union_that_a_converter_would_round_is_refused()
     {
         await using var db = await views.Shop.Get<IGrainView<MessageDb>>().OpenAsync(ShopFixture.Limit);

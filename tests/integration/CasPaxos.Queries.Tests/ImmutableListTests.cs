@@ -30,6 +30,7 @@ public sealed class ImmutableListTests : IAsyncLifetime
         var trip = await db.Set<Trip>().SingleAsync(row => row.Cities.Any(city => city == "Bern"));
         Assert.Equal("Bern Rome 2 7", string.Join(' ', trip.Cities.Concat(trip.Days.Select(day => $"{day}"))));
         Assert.Equal(1, (await db.Set<Trip>().SingleAsync(row => row.Days.Contains(1))).Id);
+        Assert.Equal([1, 7], await db.Set<Trip>().Where(row => row.Id == 1).Select(row => row.Days).SingleAsync());
     }
 
     internal sealed record Trip(long Id, ImmutableList<string> Cities, ImmutableList<int> Days);

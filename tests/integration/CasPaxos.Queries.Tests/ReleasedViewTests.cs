@@ -84,7 +84,7 @@ public sealed class ReleasedViewTests(ITestOutputHelper output)
         if (!Directory.Exists(program))
         {
             await RunAsync(scope, ["git", "-C", Checkout.Root, "archive", "-o", archive, commit]);
-            await RunAsync(scope, ["tar", "-xf", archive, "-C", folder]);
+            await RunAsync(scope, ["tar", "-xf", archive, "-C", folder, ReleaseBuild.AnySdk]);
         }
 
         Array.ForEach(Directory.CreateDirectory(program).GetFiles(), static file => file.Delete());
@@ -96,8 +96,8 @@ public sealed class ReleasedViewTests(ITestOutputHelper output)
         await File.WriteAllTextAsync(Path.Combine(program, "Answers.csproj"), Project);
         await File.WriteAllTextAsync(
             Path.Combine(program, "Program.cs"), "return await CasPaxos.Shop.AnswerProgram.RunAsync(args[1..]);");
-        await RunAsync(scope, ["dotnet", "build", program, "-c", "Release", "-p:RunAnalyzers=false", "-m:1"]);
-        return Path.Combine(program, "bin", "Release", "net10.0", "CasPaxos.Shop.dll");
+        await RunAsync(scope, ["dotnet", "build", program, .. ReleaseBuild.Options, "-m:1"]);
+        return Path.Combine(ReleaseBuild.OutputOf(program), "CasPaxos.Shop.dll");
     }
 
     private static async Task RunAsync(TestScope scope, string[] line)

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Linq.Expressions;
 using System.Reflection;
 using System.Text;
+using CasPaxos.Orleans.Storage;
 using Microsoft.Data.Sqlite;
 using Microsoft.EntityFrameworkCore.Storage.ValueConversion;
 
@@ -99,6 +100,7 @@ internal sealed class DotNetFunction
             byte[] bytes => Read(Encoding.UTF8.GetString(bytes), type, null),
             "" when type == typeof(char) => '\0',
             string text when type == typeof(decimal) => decimal.Parse(text, NumberStyles.Float, culture),
+            double number when type == typeof(decimal) => Decimals.Round(number),
             string text when type == typeof(Guid) => Guid.Parse(text),
             string text when type == typeof(DateOnly) => DateOnly.Parse(text, culture),
             long bits when type == typeof(ulong) => (ulong)bits,

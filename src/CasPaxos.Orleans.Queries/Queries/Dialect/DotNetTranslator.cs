@@ -216,6 +216,7 @@ internal sealed class DotNetTranslator(
         SqlUnaryExpression { Operand: var time } text when text.Type == typeof(string)
             && ViewTypeMappings.CollationOf(time.TypeMapping) == Collations.Time =>
             Sql.Function("rtrim", [time], nullable: true, argumentsPropagateNullability: [true], typeof(string)),
+        SqlUnaryExpression stored => _forms.KeepCast(stored),
         var other => other,
     };
 

@@ -1,11 +1,14 @@
 using System.Collections.Immutable;
+using System.Linq.Expressions;
 using System.Reflection;
+using System.Text.Json;
 using Microsoft.EntityFrameworkCore.ChangeTracking;
 using Microsoft.EntityFrameworkCore.Metadata;
 using Microsoft.EntityFrameworkCore.Metadata.Builders;
 using Microsoft.EntityFrameworkCore.Metadata.Conventions;
 using Microsoft.EntityFrameworkCore.Metadata.Conventions.Infrastructure;
 using Microsoft.EntityFrameworkCore.Storage;
+using Microsoft.EntityFrameworkCore.Storage.Json;
 using Microsoft.EntityFrameworkCore.Storage.ValueConversion;
 
 namespace CasPaxos.Orleans.Queries.Dialect;
@@ -45,14 +48,27 @@ internal sealed class ImmutableLists(IRelationalTypeMappingSource mappings)
 
     private static CoreTypeMapping Map<T>(CoreTypeMapping list)
     {
-        var json = list.JsonValueReaderWriter!;
-        Func<ImmutableList<T>, string> write = items => json.ToJsonString(items.ToList());
-        Func<string, ImmutableList<T>> read = text => [.. (IEnumerable<T>)json.FromJsonString(text)];
+        var json = new JsonList<T>(list.JsonValueReaderWriter!);
+        Func<ImmutableList<T>, string> write = json.ToJsonString;
+        Func<string, ImmutableList<T>> read = text => (ImmutableList<T>)json.FromJsonString(text);
         return new StringTypeMapping("TEXT", dbType: null).WithComposedConverter(
             new ValueConverter<ImmutableList<T>, string>(items => write(items), text => read(text)),
             new ValueComparer<ImmutableList<T>>(favorStructuralComparisons: false), // It cannot change.
             keyComparer: null,
             list.ElementTypeMapping,
             json);
+    }
+
+    /// <summary>Entity Framework reads a column with this, and not with the converter.</summary>
+    private sealed class JsonList<T>(JsonValueReaderWriter list) : JsonValueReaderWriter<ImmutableList<T>>
+    {
+        public override Expression ConstructorExpression => Expression.Constant(this);
+
+        public override ImmutableList<T> FromJsonTyped(
+            ref Utf8JsonReaderManager manager, object? existingObject = null) =>
+            [.. (IEnumerable<T>)list.FromJson(ref manager)];
+
+        public override void ToJsonTyped(Utf8JsonWriter writer, ImmutableList<T> value) =>
+            list.ToJson(writer, value.ToList());
     }
 }

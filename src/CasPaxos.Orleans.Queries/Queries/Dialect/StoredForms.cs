@@ -44,6 +44,17 @@ internal sealed class StoredForms(ISqlExpressionFactory sql, IRelationalTypeMapp
     public SqlExpression ToPlain(SqlExpression value) =>
         IsConverted(value) ? Change(value, PlainOf(value.Type), check: null) : value;
 
+    /// <summary>
+    /// Protects a cast of a converted value to its stored form. Entity Framework drops a cast to the type that a column
+    /// has, and the value would then count as converted again. SQLite ignores the further word in the type's name.
+    /// </summary>
+    public SqlExpression KeepCast(SqlUnaryExpression cast) =>
+        cast is { OperatorType: ExpressionType.Convert, Operand.TypeMapping: { Converter: not null } stored }
+        && IsScalar(cast.Type) && (cast.TypeMapping ?? PlainOf(cast.Type)) is var plain
+        && plain.StoreType == stored.StoreType
+            ? sql.Convert(cast.Operand, cast.Type, plain.WithStoreTypeAndSize($"PLAIN {plain.StoreType}", size: null))
+            : cast;
+
     /// <summary>Gives a value the form of another column.</summary>
     /// <param name="value">A scalar.</param>
     /// <param name="form">The mapping of that column.</param>
@@ -78,12 +89,17 @@ internal sealed class StoredForms(ISqlExpressionFactory sql, IRelationalTypeMapp
                 : one.Sql),
         ];
         var (type, isNullable) = (DotNetFunction.Underlying(form.ClrType), node.Type != typeof(bool));
-        var result = sql.Function(DotNetFunction.Name, all, isNullable, all.Select(static _ => false), type, form);
 
-        // A cast to a column's own type, such as "jsonb", might make a number of the text.
+        // A cast to a column's own type, such as "jsonb", might make a number of the text. And Entity Framework would
+        // drop the cast if the function's result had the type TEXT.
         return type == typeof(string) && form.Converter is null
-            ? sql.Convert(result, type, form.WithStoreTypeAndSize("TEXT", size: null))
-            : result;
+            ? sql.Convert(Function(StoredAs("BLOB")), type, StoredAs("TEXT"))
+            : Function(form);
+
+        RelationalTypeMapping StoredAs(string storeType) => form.WithStoreTypeAndSize(storeType, size: null);
+
+        SqlExpression Function(RelationalTypeMapping result) =>
+            sql.Function(DotNetFunction.Name, all, isNullable, all.Select(static _ => false), type, result);
     }
 
     /// <summary><c>EF.Property</c> may ask for a converted column as it is stored.</summary>

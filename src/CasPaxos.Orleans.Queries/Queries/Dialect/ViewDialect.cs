@@ -6,6 +6,7 @@ using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Metadata.Conventions.Infrastructure;
 using Microsoft.EntityFrameworkCore.Query;
 using Microsoft.EntityFrameworkCore.Storage;
+using Microsoft.EntityFrameworkCore.Storage.ValueConversion;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 
@@ -36,6 +37,7 @@ internal sealed class ViewDialect : IDbContextOptionsExtension
             .AddScoped<IConventionSetPlugin, CollatedTexts.Convention>()
             .AddScoped<IConventionSetPlugin, ImmutableLists>()
             .AddScoped<StoredForms>()
+            .Replace(ServiceDescriptor.Singleton<IValueConverterSelector, DecimalConverters>())
             .Replace(ServiceDescriptor
                 .Scoped<IRelationalSqlTranslatingExpressionVisitorFactory, DotNetTranslator.Factory>());
         Wrap<IQueryTranslationPostprocessorFactory, Collator.Factory>(services);
