@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Databases;
 using Npgsql;
@@ -10,6 +11,11 @@ namespace CasPaxos.Postgres;
 /// </summary>
 internal static class PostgresFailures
 {
+    /// <summary>A clause without a full stop.</summary>
+    public const string OtherProduct =
+        "this is not a PostgreSQL server. For MariaDB or MySQL, begin the connection string with " +
+        "'Invariant=MySql.Data.MySqlConnector;'";
+
     /// <summary>The functions raise it if the database holds another acceptor than the caller expects.</summary>
     public const string WrongIdentity = "CP001";
 
@@ -31,6 +37,13 @@ internal static class PostgresFailures
     /// <summary>True if the login lacks a right.</summary>
     public static bool IsMissingRight(Exception? failure) =>
         failure is PostgresException { SqlState: PostgresErrorCodes.InsufficientPrivilege, InvariantSeverity: "ERROR" };
+
+    /// <summary>
+    /// True if no server has accepted the connection, or answered in time. The error of a socket that was connected
+    /// comes inside an <see cref="IOException"/>.
+    /// </summary>
+    public static bool IsUnanswered(Exception failure) =>
+        IsTimeout(failure) || failure is SocketException or NpgsqlException { InnerException: SocketException };
 
     /// <summary>True if a server has answered, but not as PostgreSQL does.</summary>
     public static bool IsOtherProduct(Exception failure) => failure.GetBaseException() is NpgsqlException other
@@ -82,19 +95,18 @@ internal static class PostgresFailures
             return $"{answer.MessageText} (SQLSTATE {answer.SqlState}).{Advice(answer, sent)}";
         }
 
-        var timedOut = failure is OperationCanceledException or TimeoutException
-            || failure.InnerException is TimeoutException;
-        var what = timedOut
+        var what = IsTimeout(failure)
             ? sent ? "no answer in time" : "no connection in time"
             : sent ? $"the connection was lost ({Causes(failure)})" : $"no connection ({Causes(failure)})";
         return $"{what}.";
     }
 
     /// <inheritdoc cref="DatabaseFailures.Causes"/>
-    public static string Causes(Exception failure) => DatabaseFailures.Causes(failure) + (IsOtherProduct(failure)
-        ? "; this is not a PostgreSQL server. For MariaDB or MySQL, begin the connection string with " +
-            "'Invariant=MySql.Data.MySqlConnector;'"
-        : "");
+    public static string Causes(Exception failure) =>
+        DatabaseFailures.Causes(failure) + (IsOtherProduct(failure) ? $"; {OtherProduct}" : "");
+
+    private static bool IsTimeout(Exception failure) =>
+        failure is OperationCanceledException or TimeoutException || failure.InnerException is TimeoutException;
 
     /// <summary>Adds what to do, where the server's message does not say it.</summary>
     private static string Advice(PostgresException answer, bool sent) => answer.SqlState switch

@@ -66,8 +66,20 @@ internal sealed class PostgresSlotStore : IRefillableStore, IChangeLogStore
             using var pool = ConnectionPool.Open(_database, _options, verify: null);
             return await pool.UseAsync(connection => ProbeAsync(connection, facts, deadline.Token), deadline.Token);
         }
-        catch (Exception failure) when (IsTrouble(failure, cancellationToken))
+        catch (Exception failure) when (!cancellationToken.IsCancellationRequested)
         {
+            // A greeting can make Npgsql throw any exception.
+            if (failure is not PostgresException && !PostgresFailures.IsUnanswered(failure)
+                && await MySqlGreeting.ArrivesAsync(_database.Parse(_slot), deadline.Token))
+            {
+                return facts with { Problem = $"{_place}: {PostgresFailures.OtherProduct}.", IsRefusing = true };
+            }
+
+            if (!PostgresFailures.IsStorageTrouble(failure))
+            {
+                throw;
+            }
+
             return facts with
             {
                 Problem = PostgresFailures.Describe(_place, failure, sent: false).Message,
