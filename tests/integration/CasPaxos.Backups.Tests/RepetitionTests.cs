@@ -7,7 +7,7 @@ using CasPaxos.Registers.Backups;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Membership;
 using CasPaxos.Testing;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 using static System.FormattableString;
 
 namespace CasPaxos.Backups.Tests;
@@ -210,7 +210,7 @@ public sealed class RepetitionTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     private static Pace NewFailingPace() => new(
-        new FakeTimeProvider { AutoAdvanceAmount = TimeSpan.FromMinutes(1) },
+        new ManualClock { AutoAdvanceAmount = TimeSpan.FromMinutes(1) },
         rate: null,
         static _ => throw new IOException("The terminal is gone."));
 

@@ -5,7 +5,7 @@ using System.Text;
 using CasPaxos.Increments;
 using CasPaxos.Registers.Backups;
 using CasPaxos.Testing;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 
 namespace CasPaxos.Backups.Tests;
 
@@ -14,7 +14,7 @@ namespace CasPaxos.Backups.Tests;
 public sealed class StrictBucketTests : IDisposable
 {
     private readonly HttpListener _server = new();
-    private readonly FakeTimeProvider _time = new();
+    private readonly ManualClock _time = new();
     private readonly MemoryStream _received = new();
     private readonly HashSet<string> _locked = [];
     private readonly IBackupStorage _storage;

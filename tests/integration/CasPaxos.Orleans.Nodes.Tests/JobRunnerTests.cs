@@ -1,9 +1,9 @@
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Registers;
+using CasPaxos.Testing.Clocks;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Time.Testing;
 
 namespace CasPaxos.Orleans.Nodes.Tests;
 
@@ -12,7 +12,7 @@ public sealed class JobRunnerTests : IDisposable
 {
     private static readonly TimeSpan Step = TimeSpan.FromSeconds(10);
 
-    private readonly FakeTimeProvider _time = new();
+    private readonly ManualClock _time = new();
     private readonly HealthSources _health = new([]);
     private readonly List<(int Id, Exception? Failure)> _log = [];
     private readonly JobRunner _runner;

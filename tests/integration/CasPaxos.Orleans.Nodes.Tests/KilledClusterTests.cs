@@ -1,14 +1,14 @@
 using System.Net;
 using System.Net.Sockets;
+using CasPaxos.Testing.Clocks;
 using Microsoft.Extensions.Logging.Abstractions;
-using Microsoft.Extensions.Time.Testing;
 
 namespace CasPaxos.Orleans.Nodes.Tests;
 
 /// <summary>A new silo declares the old ones dead after a kill of all, and in no other case.</summary>
 public sealed class KilledClusterTests
 {
-    private readonly FakeTimeProvider _time = new();
+    private readonly ManualClock _time = new();
     private readonly MemoryMembership _table = new();
     private readonly HashSet<int> _listening = [];
     private readonly MembershipEntry[] _old;

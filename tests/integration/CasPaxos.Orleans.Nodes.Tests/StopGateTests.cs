@@ -1,12 +1,12 @@
+using CasPaxos.Testing.Clocks;
 using Microsoft.Extensions.Logging.Abstractions;
-using Microsoft.Extensions.Time.Testing;
 
 namespace CasPaxos.Orleans.Nodes.Tests;
 
 /// <summary>How long a node serves its slot after its silo has left.</summary>
 public sealed class StopGateTests
 {
-    private readonly FakeTimeProvider _time = new();
+    private readonly ManualClock _time = new();
     private readonly MemoryMembership _table = new();
 
     [Theory]
@@ -68,7 +68,7 @@ public sealed class StopGateTests
     }
 
     /// <summary>A clock whose timers advance it, and are due at once.</summary>
-    private sealed class PausesTakeNoTime(FakeTimeProvider clock) : TimeProvider
+    private sealed class PausesTakeNoTime(ManualClock clock) : TimeProvider
     {
         public override long TimestampFrequency => clock.TimestampFrequency;
 

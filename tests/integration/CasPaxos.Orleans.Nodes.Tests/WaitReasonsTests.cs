@@ -1,5 +1,5 @@
 using CasPaxos.Orleans.Direct;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 
 namespace CasPaxos.Orleans.Nodes.Tests;
 
@@ -14,7 +14,7 @@ public sealed class WaitReasonsTests
     [InlineData("abababababababababababababababab", "a.............................a.")]
     public void A_new_reason_is_logged_when_it_has_lasted(string reasons, string logged)
     {
-        var time = new FakeTimeProvider();
+        var time = new ManualClock();
         var log = new WaitReasons(time);
 
         var seen = string.Concat(reasons.Select(reason =>

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using CasPaxos.Orleans.Direct;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 using Orleans.Metadata;
 
 namespace CasPaxos.Orleans.Streams.Tests;
@@ -14,7 +14,7 @@ public sealed class GrainPresenceTests
     [InlineData(20, true, 0)]
     public void An_absence_begins_again_only_if_silos_have_changed_in_a_long_pause(int pause, bool changes, int minutes)
     {
-        var (time, manifests, removed) = (new FakeTimeProvider(), new Manifests(), GrainType.Create("removed"));
+        var (time, manifests, removed) = (new ManualClock(), new Manifests(), GrainType.Create("removed"));
         var presence = new GrainPresence(manifests, time);
         Assert.Equal(TimeSpan.Zero, presence.FindAbsence(removed));
 

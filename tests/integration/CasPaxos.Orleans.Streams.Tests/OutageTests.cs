@@ -2,8 +2,8 @@ using CasPaxos.Orleans.Filters;
 using CasPaxos.Orleans.Service;
 using CasPaxos.Orleans.Streaming;
 using CasPaxos.Testing;
+using CasPaxos.Testing.Clocks;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Time.Testing;
 using Orleans.Configuration;
 using Orleans.Streams;
 using static CasPaxos.Orleans.Streams.Tests.StreamCluster;
@@ -67,7 +67,7 @@ public sealed class OutageTests : IAsyncLifetime
     public async Task An_eviction_ends_a_poll_that_waits_for_events()
     {
         var outages = _cluster.Silo.GetRequiredService<SiloOutages>();
-        var poll = outages.WaitForEventsAsync(new(new FakeTimeProvider()), TimeSpan.FromSeconds(2));
+        var poll = outages.WaitForEventsAsync(new(new ManualClock()), TimeSpan.FromSeconds(2));
         Assert.False(poll.IsCompleted);
 
         await outages.InterruptAsync();

@@ -1,15 +1,15 @@
 using CasPaxos.Orleans.Streaming;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Testing.Clocks;
 using Microsoft.Extensions.Logging.Abstractions;
-using Microsoft.Extensions.Time.Testing;
 
 namespace CasPaxos.Orleans.Streams.Tests;
 
 /// <summary>When a queue waits for producers and consumers, by a clock that only the tests move.</summary>
 public sealed class PacingTests
 {
-    private readonly FakeTimeProvider _time = new();
+    private readonly ManualClock _time = new();
 
     [Fact]
     public async Task A_batch_waits_until_the_producers_of_the_last_one_have_returned()

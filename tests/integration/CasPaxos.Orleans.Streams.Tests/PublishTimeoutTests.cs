@@ -1,7 +1,7 @@
 using System.Reflection;
 using CasPaxos.Orleans.Streaming;
 using CasPaxos.Testing;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 
 namespace CasPaxos.Orleans.Streams.Tests;
 
@@ -11,7 +11,7 @@ public sealed class PublishTimeoutTests
     [Fact]
     public async Task An_early_event_of_a_batch_does_not_wait_for_the_last_and_is_not_sent_afterwards()
     {
-        var (time, grain) = (new FakeTimeProvider(), DispatchProxy.Create<IQueueGrain, Queue>());
+        var (time, grain) = (new ManualClock(), DispatchProxy.Create<IQueueGrain, Queue>());
         Func<Task>? work = null;
         var sender = new QueueSender(grain, number: 3, _ => null!, TimeSpan.FromMinutes(1), time)
         {

@@ -1,7 +1,7 @@
 using CasPaxos.Logs.Tests.Logs;
 using CasPaxos.Orleans.Streaming;
+using CasPaxos.Testing.Clocks;
 using Microsoft.Extensions.Logging.Abstractions;
-using Microsoft.Extensions.Time.Testing;
 
 namespace CasPaxos.Orleans.Streams.Tests;
 
@@ -12,7 +12,7 @@ public sealed class StuckReportTests : IDisposable
     private static readonly Subscription Ada = new(StreamId.Create("orders", "ada"), Guid.NewGuid());
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
-    private readonly FakeTimeProvider _time = new();
+    private readonly ManualClock _time = new();
     private readonly LogClient _logs = new(new MemoryLogs().Registers);
 
     private StuckCatalog Catalog => new(_logs);

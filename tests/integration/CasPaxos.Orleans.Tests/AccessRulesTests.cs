@@ -3,8 +3,8 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using CasPaxos.Orleans.Access;
+using CasPaxos.Testing.Clocks;
 using Microsoft.Extensions.Options;
-using Microsoft.Extensions.Time.Testing;
 
 namespace CasPaxos.Orleans.Tests;
 
@@ -114,7 +114,7 @@ public sealed class AccessRulesTests
     [Fact]
     public void Who_fails_too_often_must_wait_a_minute_and_others_need_not()
     {
-        var time = new FakeTimeProvider();
+        var time = new ManualClock();
         var throttle = new FailureThrottle(time);
         var (attacker, other) = (IPAddress.Parse("10.0.0.1"), IPAddress.Parse("10.0.0.2"));
 
@@ -132,7 +132,7 @@ public sealed class AccessRulesTests
     [Fact]
     public void All_addresses_of_one_IPv6_network_count_as_one()
     {
-        var throttle = new FailureThrottle(new FakeTimeProvider());
+        var throttle = new FailureThrottle(new ManualClock());
 
         for (var i = 0; i < FailureThrottle.FailuresMax; i++)
         {

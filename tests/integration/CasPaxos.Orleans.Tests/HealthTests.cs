@@ -1,9 +1,9 @@
 using CasPaxos.Orleans.Health;
 using CasPaxos.Testing;
+using CasPaxos.Testing.Clocks;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Time.Testing;
 
 namespace CasPaxos.Orleans.Tests;
 
@@ -64,7 +64,7 @@ public sealed class HealthTests
     [Fact]
     public async Task A_use_that_fails_or_never_answers_is_unhealthy_and_says_why()
     {
-        var time = new FakeTimeProvider();
+        var time = new ManualClock();
         var failed = await Check([new Source("first") { Failure = new InvalidOperationException("no gateway") }]);
 
         var check = Make([new Source("first") { IsSilent = true }], time);
@@ -88,7 +88,7 @@ public sealed class HealthTests
     [Fact]
     public async Task While_a_look_hangs_probes_get_the_previous_one_and_no_node_may_stop()
     {
-        var time = new FakeTimeProvider();
+        var time = new ManualClock();
         var source = new Source("first") { Health = Healthy(3, true) };
         var check = Make([source], time);
         var before = await AskAsync(check);
@@ -106,7 +106,7 @@ public sealed class HealthTests
     [Fact]
     public async Task The_previous_look_is_kept_recent_without_any_probe()
     {
-        var time = new FakeTimeProvider();
+        var time = new ManualClock();
         var source = new Source("first") { Health = Healthy(3, true) };
         using var looks = new HealthLooks(new HealthSources([source]), time);
 
@@ -133,7 +133,7 @@ public sealed class HealthTests
     [Fact]
     public async Task It_asks_once_a_second_however_many_ask()
     {
-        var time = new FakeTimeProvider();
+        var time = new ManualClock();
         var source = new Source("first") { Health = Healthy(3, true) };
         var check = Make([source], time);
 
@@ -151,7 +151,7 @@ public sealed class HealthTests
     {
         using var stopping = new CancellationTokenSource();
         var lifetime = new Lifetime(stopping.Token);
-        var check = Make([new Source("first") { Health = Healthy(3, true) }], new FakeTimeProvider(), lifetime);
+        var check = Make([new Source("first") { Health = Healthy(3, true) }], new ManualClock(), lifetime);
 
         var none = await Check([]);
         var before = await AskAsync(check);
@@ -173,7 +173,7 @@ public sealed class HealthTests
                 slot => new SlotHealth(slot, slot < serving, slot < serving ? null : "away")),
         ]);
 
-    private static Task<HealthCheckResult> Check(Source[] sources) => AskAsync(Make(sources, new FakeTimeProvider()));
+    private static Task<HealthCheckResult> Check(Source[] sources) => AskAsync(Make(sources, new ManualClock()));
 
     private static ReadinessCheck Make(Source[] sources, TimeProvider time, Lifetime? lifetime = null) =>
         new(new HealthLooks(new HealthSources(sources), time, lifetime), [], time);

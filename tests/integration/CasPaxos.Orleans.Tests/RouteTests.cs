@@ -1,7 +1,7 @@
 using CasPaxos.Changes;
 using CasPaxos.Orleans.Routing;
 using CasPaxos.Orleans.Wire;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 
 namespace CasPaxos.Orleans.Tests;
 
@@ -10,7 +10,7 @@ public sealed class RouteTests
 {
     private static readonly GrainRegisterClientOptions Options = new();
 
-    private readonly FakeTimeProvider _time = new();
+    private readonly ManualClock _time = new();
     private readonly ScriptedSilo[] _silos =
         [new(0x5851F42D4C957F2D, 3), new(0x14057B7EF767814F, 3), new(-0x61C8864680B583EB, 3)];
 

@@ -1,14 +1,14 @@
 using System.Runtime.CompilerServices;
 using CasPaxos.Orleans.Service;
 using CasPaxos.Orleans.Wire;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 
 namespace CasPaxos.Orleans.Tests;
 
 /// <summary>The requests of a batch share their messages, but not their fate.</summary>
 public sealed class RunningBatchTests : IDisposable
 {
-    private readonly FakeTimeProvider _time = new();
+    private readonly ManualClock _time = new();
     private readonly List<(TaskCompletionSource<OutcomeMessage> Outcome, CancellationToken Token)> _running = [];
     private readonly StrongBox<long> _held = new();
     private readonly RunningBatch _batch;

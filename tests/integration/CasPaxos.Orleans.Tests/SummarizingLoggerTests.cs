@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Testing;
+using CasPaxos.Testing.Clocks;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Time.Testing;
 
 namespace CasPaxos.Orleans.Tests;
 
@@ -14,7 +14,7 @@ public sealed class SummarizingLoggerTests : ILogger<string>
     [Fact]
     public async Task Repeated_warnings_are_counted_and_hide_no_other_event()
     {
-        var time = new FakeTimeProvider();
+        var time = new ManualClock();
         var logger = new SummarizingLogger<string>(this, time);
         for (var i = 0; i < 1000; i++)
         {

@@ -1,8 +1,8 @@
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Overviews;
 using CasPaxos.Registers.Maintenance;
+using CasPaxos.Testing.Clocks;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Microsoft.Extensions.Time.Testing;
 
 namespace CasPaxos.Orleans.Tests;
 
@@ -24,7 +24,7 @@ public sealed class TeamHealthTests
         string slots, int partitions, int taking, HealthStatus expected, string text)
     {
         var health = ServiceHealth.Of(StatusOf(slots, partitions, taking));
-        var time = new FakeTimeProvider();
+        var time = new ManualClock();
         using var looks = new HealthLooks(new HealthSources([new Source(health)]), time);
         var check = new ReadinessCheck(looks, [], time);
 

@@ -7,9 +7,9 @@ using CasPaxos.Proposers;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
+using CasPaxos.Testing.Clocks;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Time.Testing;
 using Orleans.Serialization;
 
 namespace CasPaxos.Compatibility.Tests;
@@ -58,7 +58,7 @@ public sealed class ShimTests
     [Fact]
     public async Task A_single_erasure_keeps_a_tombstone_for_its_age()
     {
-        var (time, acceptor) = (new FakeTimeProvider(DateTimeOffset.UtcNow), new MemoryAcceptor());
+        var (time, acceptor) = (new ManualClock(DateTimeOffset.UtcNow), new MemoryAcceptor());
         var age = TimeSpan.FromHours(1);
         var client = Client(acceptor, time);
         await client.IncrementAsync(Key);

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using CasPaxos.Changes;
 using CasPaxos.Proposers;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 using static CasPaxos.Registers.Tests.RegisterClientTests;
 
 namespace CasPaxos.Registers.Tests;
@@ -61,7 +61,7 @@ public sealed class AdmissionTests
     [Fact]
     public async Task What_waits_in_vain_is_unavailable_before_its_time_is_over_and_was_never_sent()
     {
-        var time = new FakeTimeProvider();
+        var time = new ManualClock();
         var options = new RegisterClientOptions
         {
             AttemptsMax = 1,

@@ -1,5 +1,5 @@
 using CasPaxos.Registers.Proposers;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 
 namespace CasPaxos.Registers.Tests;
 
@@ -11,7 +11,7 @@ public sealed class AttemptLimitTests
     private static readonly TimeSpan Quick = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan Slow = TimeSpan.FromMilliseconds(400);
 
-    private readonly FakeTimeProvider _time = new();
+    private readonly ManualClock _time = new();
     private readonly AttemptLimit _limit;
     private bool _isCold;
 

@@ -1,12 +1,12 @@
 using CasPaxos.Registers.Background;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 
 namespace CasPaxos.Registers.Tests;
 
 /// <summary>Background jobs share a fifth of the time.</summary>
 public sealed class BackgroundBudgetTests
 {
-    private readonly FakeTimeProvider _time = new();
+    private readonly ManualClock _time = new();
 
     [Theory]
     [InlineData(1)]

@@ -2,7 +2,7 @@ using System.Threading.Channels;
 using CasPaxos.Acceptors;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Maintenance;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 
 namespace CasPaxos.Registers.Tests;
 
@@ -12,7 +12,7 @@ public sealed class ColdAcceptorTests
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
     private readonly ColdAcceptor _store = new();
-    private readonly FakeTimeProvider _time = new();
+    private readonly ManualClock _time = new();
 
     [Fact]
     public async Task An_accept_passes_waiting_prepares_but_not_one_of_its_key()

@@ -1,6 +1,6 @@
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Proposers;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 
 namespace CasPaxos.Registers.Tests;
 
@@ -64,7 +64,7 @@ public sealed class ColdAdmissionTests
 
         public Line(int coldRegisters)
         {
-            var (options, time) = (new RegisterClientOptions { AttemptsMax = 1 }, new FakeTimeProvider());
+            var (options, time) = (new RegisterClientOptions { AttemptsMax = 1 }, new ManualClock());
             var slots = Enumerable.Range(0, 3)
                 .Select(slot => new SlotAvailability(slot, options, time) { Disk = new Disk(IsCold: true) });
             Admission = new Admission(new Cluster().Configuration, [.. slots], options, time);

@@ -1,5 +1,5 @@
 using CasPaxos.Registers.Copies;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 
 namespace CasPaxos.Registers.Tests;
 
@@ -8,7 +8,7 @@ public sealed class ComparisonTurnTests
 {
     private static readonly Guid First = Guid.NewGuid(), Second = Guid.NewGuid();
 
-    private readonly FakeTimeProvider _time = new();
+    private readonly ManualClock _time = new();
 
     [Fact]
     public void The_peer_with_the_first_page_keeps_the_turn_until_its_last_page()

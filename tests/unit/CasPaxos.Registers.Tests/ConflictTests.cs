@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using CasPaxos.Acceptors;
 using CasPaxos.Proposers;
 using CasPaxos.Registers.Acceptors;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 using static CasPaxos.Registers.Tests.RegisterClientTests;
 
 namespace CasPaxos.Registers.Tests;
@@ -40,7 +40,7 @@ public sealed class ConflictTests
     }
 
     /// <summary>An acceptor whose answers take 100 ms of the client's time.</summary>
-    private sealed class SlowAcceptor(FakeTimeProvider time) : IAcceptor
+    private sealed class SlowAcceptor(ManualClock time) : IAcceptor
     {
         private readonly MemoryAcceptor _inner = new();
 
@@ -71,7 +71,7 @@ public sealed class ConflictTests
     }
 
     /// <summary>A clock that remembers the delays of all timers.</summary>
-    private sealed class RecordingTime : FakeTimeProvider
+    private sealed class RecordingTime : ManualClock
     {
         public ConcurrentBag<TimeSpan> Delays { get; } = [];
 

@@ -2,13 +2,13 @@ using CasPaxos.Acceptors;
 using CasPaxos.Cuts;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Cuts;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 
 namespace CasPaxos.Registers.Tests;
 
 public sealed class CutExpiryTests
 {
-    private readonly FakeTimeProvider _time = new();
+    private readonly ManualClock _time = new();
 
     [Fact]
     public async Task Reads_keep_all_snapshots_and_a_cut_that_nobody_reads_expires()

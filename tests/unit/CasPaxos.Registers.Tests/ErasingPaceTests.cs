@@ -1,7 +1,7 @@
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Background;
 using CasPaxos.Registers.Erasing;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 using static CasPaxos.Registers.Tests.RegisterClientTests;
 
 namespace CasPaxos.Registers.Tests;
@@ -15,7 +15,7 @@ public sealed class ErasingPaceTests
     [InlineData(20, 256, 0)]
     public async Task A_sweep_rests_only_in_its_first_minutes(int minutes, int batch, int rest)
     {
-        var time = new FakeTimeProvider();
+        var time = new ManualClock();
         var budget = new BackgroundBudget(time);
         var users = UsersFirst.ForWriter(budget, Sweeper.PatienceFor(TimeSpan.FromHours(1)));
         time.Advance(TimeSpan.FromMinutes(minutes));
@@ -37,7 +37,7 @@ public sealed class ErasingPaceTests
     [Fact]
     public void A_slot_that_has_failed_and_left_does_not_slow_the_rest_of_a_sweep()
     {
-        var time = new FakeTimeProvider();
+        var time = new ManualClock();
         List<SlotAvailability> slots = [new(0, new(), time), new(1, new(), time)];
         var pace = new ErasingPace(slots);
         pace.AllListed(true);
@@ -53,7 +53,7 @@ public sealed class ErasingPaceTests
     [Fact]
     public async Task A_sweep_in_the_background_rests_after_a_small_batch_and_then_goes_on()
     {
-        var (time, cluster) = (new FakeTimeProvider(), new Cluster());
+        var (time, cluster) = (new ManualClock(), new Cluster());
         var (client, step) = (cluster.Client(time: time), TimeSpan.FromMilliseconds(1));
         var keys = Enumerable.Range(0, 100).Select(i => new RegisterKey($"r{i}")).ToList();
         await Task.WhenAll(keys.Select(key => client.PutAsync(key, Bytes("1"))));

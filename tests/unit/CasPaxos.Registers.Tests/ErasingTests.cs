@@ -1,7 +1,7 @@
 using CasPaxos.Changes;
 using CasPaxos.Erasing;
 using CasPaxos.Registers.Acceptors;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 using static CasPaxos.Registers.Tests.RegisterClientTests;
 
 namespace CasPaxos.Registers.Tests;
@@ -72,7 +72,7 @@ public sealed class ErasingTests
     [Fact]
     public async Task A_tombstone_is_as_old_as_the_time_for_which_the_sweeper_has_seen_it()
     {
-        var time = new FakeTimeProvider();
+        var time = new ManualClock();
         var cluster = new Cluster();
         var (client, later) = (cluster.Client(time: time), cluster.Client(time: time));
         var hour = TimeSpan.FromHours(1);

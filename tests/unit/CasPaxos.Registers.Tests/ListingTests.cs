@@ -1,6 +1,6 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Registers.Acceptors;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 using static CasPaxos.Registers.Tests.RegisterClientTests;
 
 namespace CasPaxos.Registers.Tests;
@@ -214,7 +214,7 @@ public sealed class ListingTests
     [Fact]
     public async Task The_last_slot_of_a_listing_is_cancelled_only_if_it_stays_silent()
     {
-        var (cluster, time) = (new Cluster(), new FakeTimeProvider());
+        var (cluster, time) = (new Cluster(), new ManualClock());
         var silent = new SilentScans();
         var client = new RegisterClient(cluster.Configuration, [.. cluster.Acceptors[..2], silent], time: time);
 
@@ -230,7 +230,7 @@ public sealed class ListingTests
     {
         var (cluster, silent) = (new Cluster(), new SilentScans());
         var client = new RegisterClient(
-            cluster.Configuration, [.. cluster.Acceptors[..2], silent], time: new FakeTimeProvider());
+            cluster.Configuration, [.. cluster.Acceptors[..2], silent], time: new ManualClock());
 
         for (var i = 0; i < 20; i++)
         {

@@ -3,7 +3,7 @@ using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Membership;
 using CasPaxos.Registers.Proposers;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 
 namespace CasPaxos.Registers.Tests;
 
@@ -169,7 +169,7 @@ public sealed partial class MembershipChangesTests
     [Fact]
     public async Task A_client_without_operations_follows_the_changes()
     {
-        var time = new FakeTimeProvider();
+        var time = new ManualClock();
         var idle = new RegisterClient(_first, [.. _first.Incarnations.Select(one => _acceptors[one])], time: time);
         using var following = idle.Configurations.Follow();
         await new MembershipChanges(NewClient(), new MembershipOptions())

@@ -1,4 +1,4 @@
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 using static CasPaxos.Registers.Tests.RegisterClientTests;
 
 namespace CasPaxos.Registers.Tests;
@@ -32,7 +32,7 @@ public sealed class MemoryTests
     [Fact]
     public async Task Few_large_values_are_remembered_that_were_used_only_once()
     {
-        var (client, value) = (_cluster.Client(time: new FakeTimeProvider()), new byte[64 * 1024]);
+        var (client, value) = (_cluster.Client(time: new ManualClock()), new byte[64 * 1024]);
         await client.PutAsync(Register(0), value);
         await client.PutAsync(Register(0), value);
 
@@ -58,7 +58,7 @@ public sealed class MemoryTests
     [Fact]
     public async Task Proposers_that_nobody_uses_are_forgotten_in_time()
     {
-        var time = new FakeTimeProvider();
+        var time = new ManualClock();
         var client = new RegisterClient(_cluster.Configuration, _cluster.Acceptors, time: time);
         await client.PutAsync(Register(0), Bytes("x"));
         await client.PutAsync(Register(1), Bytes("x"));

@@ -1,6 +1,6 @@
 using CasPaxos.Changes;
 using CasPaxos.Registers.Proposers;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 
 namespace CasPaxos.Registers.Tests;
 
@@ -14,7 +14,7 @@ public sealed class MemoryWaitTests
     private static readonly TimeSpan Long = TimeSpan.FromMinutes(3);
 
     private readonly Cluster _cluster = new();
-    private readonly FakeTimeProvider _time = new();
+    private readonly ManualClock _time = new();
     private readonly RegisterClient _client;
     private readonly Action[] _releases;
     private int _registers;

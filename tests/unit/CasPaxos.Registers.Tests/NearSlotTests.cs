@@ -1,7 +1,7 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Changes;
 using CasPaxos.Registers.Acceptors;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 
 namespace CasPaxos.Registers.Tests;
 
@@ -9,7 +9,7 @@ namespace CasPaxos.Registers.Tests;
 public sealed class NearSlotTests
 {
     private readonly Cluster _cluster = new();
-    private readonly FakeTimeProvider _time = new();
+    private readonly ManualClock _time = new();
 
     [Fact]
     public async Task After_a_miss_all_slots_send_their_values_for_a_second()

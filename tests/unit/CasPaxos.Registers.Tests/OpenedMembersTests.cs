@@ -1,5 +1,5 @@
 using CasPaxos.Registers.Slots;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 
 namespace CasPaxos.Registers.Tests;
 
@@ -7,7 +7,7 @@ namespace CasPaxos.Registers.Tests;
 public sealed class OpenedMembersTests
 {
     private readonly List<FakeStore> _stores = [new(0), new(1), new(2)];
-    private readonly FakeTimeProvider _time = new();
+    private readonly ManualClock _time = new();
 
     [Theory]
     [InlineData("address 3", 1)]

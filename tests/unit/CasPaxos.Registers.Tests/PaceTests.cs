@@ -1,5 +1,5 @@
 using CasPaxos.Registers.Maintenance;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 
 namespace CasPaxos.Registers.Tests;
 
@@ -8,7 +8,7 @@ public sealed class PaceTests
     [Fact]
     public async Task Large_values_count_as_more_registers_and_a_slow_page_gives_no_credit()
     {
-        var (time, reports) = (new FakeTimeProvider(), new List<JobProgress>());
+        var (time, reports) = (new ManualClock(), new List<JobProgress>());
         var pace = new Pace(time, rate: 100, progress =>
         {
             reports.Add(progress);

@@ -1,5 +1,5 @@
 using CasPaxos.Registers.Acceptors;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 
 namespace CasPaxos.Registers.Tests;
 
@@ -12,7 +12,7 @@ public sealed class ReplicaProblemTests
     [InlineData("Replica 12: It does not serve.", "replica 1: Replica 12: It does not serve.")]
     public void A_problem_names_its_replica_once(string reason, string problem)
     {
-        var slot = new SlotAvailability(1, new RegisterClientOptions(), new FakeTimeProvider());
+        var slot = new SlotAvailability(1, new RegisterClientOptions(), new ManualClock());
 
         slot.Failed(reason);
 

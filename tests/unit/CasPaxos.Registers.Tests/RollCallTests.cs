@@ -1,7 +1,7 @@
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Membership;
 using CasPaxos.Registers.Slots;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 
 namespace CasPaxos.Registers.Tests;
 
@@ -11,7 +11,7 @@ public sealed class RollCallTests
     private readonly Configuration _first = Configuration.Majority(
         Guid.NewGuid(), 1, [Guid.NewGuid(), Guid.NewGuid(), Guid.NewGuid()]);
 
-    private readonly FakeTimeProvider _time = new(DateTimeOffset.UtcNow);
+    private readonly ManualClock _time = new(DateTimeOffset.UtcNow);
     private readonly List<string> _notes = [];
     private readonly RegisterClient _registers;
     private readonly RollCallQuestion _question;

@@ -1,11 +1,11 @@
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 
 namespace CasPaxos.Registers.Tests;
 
 /// <summary>The clock of waits stands still while the pulses of its process do not run.</summary>
 public sealed class RunningTimeTests
 {
-    private readonly FakeTimeProvider _real = new();
+    private readonly ManualClock _real = new();
     private readonly Queue<Action> _pool = new();
     private readonly RunningTime _time;
 

@@ -1,5 +1,5 @@
 using CasPaxos.Registers.Acceptors;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 
 namespace CasPaxos.Registers.Tests;
 
@@ -8,7 +8,7 @@ public sealed class ScanQueueTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
-    private readonly FakeTimeProvider _time = new();
+    private readonly ManualClock _time = new();
     private readonly TaskCompletionSource _allWait = new();
     private int _scans;
 

@@ -2,7 +2,7 @@ using CasPaxos.Acceptors;
 using CasPaxos.Changes;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Proposers;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 using static CasPaxos.Registers.Tests.RegisterClientTests;
 
 namespace CasPaxos.Registers.Tests;
@@ -13,7 +13,7 @@ public sealed class SlowQuorumTests
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     private readonly Cluster _cluster = new();
-    private readonly FakeTimeProvider _time = new();
+    private readonly ManualClock _time = new();
 
     [Fact]
     public async Task A_phase_that_is_only_slow_is_not_begun_again()

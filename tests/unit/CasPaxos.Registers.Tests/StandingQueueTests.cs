@@ -3,7 +3,7 @@ using CasPaxos.Acceptors;
 using CasPaxos.Changes;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Proposers;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 
 namespace CasPaxos.Registers.Tests;
 
@@ -13,7 +13,7 @@ namespace CasPaxos.Registers.Tests;
 /// </summary>
 public sealed class StandingQueueTests
 {
-    private readonly FakeTimeProvider _time = new();
+    private readonly ManualClock _time = new();
     private readonly List<Call> _calls = [];
     private readonly SteppedAcceptor _store;
     private readonly RegisterClient _client;

@@ -1,5 +1,5 @@
 using CasPaxos.Registers.Erasing;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 
 namespace CasPaxos.Registers.Tests;
 
@@ -8,7 +8,7 @@ public sealed class TombstoneSweepTests
 {
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
 
-    private readonly FakeTimeProvider _time = new();
+    private readonly ManualClock _time = new();
 
     [Fact]
     public void Ages_are_those_of_a_dictionary_while_tombstones_come_change_and_go()

@@ -1,13 +1,13 @@
 using CasPaxos.Registers.Background;
 using CasPaxos.Sqlite.Reading;
-using Microsoft.Extensions.Time.Testing;
+using CasPaxos.Testing.Clocks;
 
 namespace CasPaxos.Sqlite.Tests.SlowDisks;
 
 /// <summary>Periodic jobs take a tenth of a disk, and an overload shows.</summary>
 public sealed class DiskShareTests
 {
-    private readonly FakeTimeProvider _time = new();
+    private readonly ManualClock _time = new();
 
     [Theory]
     [InlineData(17)]
