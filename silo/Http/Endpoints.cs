@@ -98,12 +98,8 @@ internal static class Endpoints
         });
         application.MapMethods("/health/ready", GetOrHead, async (HttpContext context) =>
         {
-            var obstacle = readiness.FindStopObstacleAsync(context.RequestAborted);
-            var checks = await health.CheckHealthAsync(
-                check => check.Tags.Contains(CasPaxosHealthChecksBuilderExtensions.ReadyTag), context.RequestAborted);
-            var draining = application.Lifetime.ApplicationStopping.IsCancellationRequested;
-            var report =
-                ReadinessReport.Of(checks, draining, certificates.FindFirst()) with { StopObstacle = await obstacle };
+            var report = await ReadinessReport.ReadAsync(
+                health, readiness, certificates, application.Lifetime.ApplicationStopping, context.RequestAborted);
             var status = report.Ready ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable;
             var caller = access.Identify(context, count: false);
             return caller.Problem is not null

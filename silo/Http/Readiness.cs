@@ -64,10 +64,26 @@ internal sealed record ReadinessReport(
         Teams = TeamHealth.WithoutPlaces(Teams),
     };
 
+    /// <summary>Runs the checks that are tagged for readiness, and asks whether a node may stop.</summary>
+    public static async Task<ReadinessReport> ReadAsync(
+        HealthCheckService health,
+        ReadinessCheck readiness,
+        IEnumerable<ICertificateSource> certificates,
+        CancellationToken stopping,
+        CancellationToken cancellationToken)
+    {
+        var checks = await health.CheckHealthAsync(
+            static check => check.Tags.Contains(CasPaxosHealthChecksBuilderExtensions.ReadyTag), cancellationToken);
+
+        // This comes second, because an older look could allow a stop beside a replica that the report shows as lost.
+        var obstacle = await readiness.FindStopObstacleAsync(cancellationToken);
+        return Of(checks, stopping.IsCancellationRequested, certificates.FindFirst()) with { StopObstacle = obstacle };
+    }
+
     /// <param name="report">The results of the checks that are tagged for readiness.</param>
     /// <param name="draining">True if the silo is about to stop.</param>
     /// <param name="certificate">The certificate of this silo that expires first; null for none.</param>
-    public static ReadinessReport Of(HealthReport report, bool draining, CertificateInUse? certificate)
+    private static ReadinessReport Of(HealthReport report, bool draining, CertificateInUse? certificate)
     {
         var now = TimeProvider.System.GetUtcNow();
         var problems = report.Entries.Values.Where(entry => entry.Status != HealthStatus.Healthy);
