@@ -71,9 +71,11 @@ internal sealed class SlotAccess(RegisterClient client)
 
     /// <summary>Gives the record of a register at least this version (rule 30).</summary>
     public Task<RewriteResult> RaiseVersionAsync(
-        RegisterKey key, long version, GrowingTimeout timeout, CancellationToken stop) =>
-        timeout.TryAsync(phaseTimeout =>
-            RunAsync(key, NewRewriter(key, client.Configuration, phaseTimeout, versionMin: version), stop));
+        RegisterKey key, long version, bool onlyDeleted, GrowingTimeout timeout, CancellationToken stop) =>
+        timeout.TryAsync(phaseTimeout => RunAsync(
+            key,
+            NewRewriter(key, client.Configuration, phaseTimeout, versionMin: version, raisesOnlyDeleted: onlyDeleted),
+            stop));
 
     public Rewriter NewRewriter(
         RegisterKey key,
@@ -81,7 +83,8 @@ internal sealed class SlotAccess(RegisterClient client)
         TimeSpan? phaseTimeout = null,
         bool acceptsLoss = false,
         long versionMin = 0,
-        SlotSet mustHold = default)
+        SlotSet mustHold = default,
+        bool raisesOnlyDeleted = false)
     {
         var settings = client.Options.Proposer with
         {
@@ -91,6 +94,7 @@ internal sealed class SlotAccess(RegisterClient client)
         {
             AcceptsLoss = acceptsLoss,
             VersionMin = versionMin,
+            RaisesOnlyDeleted = raisesOnlyDeleted,
             MustHold = mustHold,
         };
     }

@@ -43,6 +43,9 @@ public sealed class Rewriter : RegisterTask
     /// <summary>A record with a lower version gets this one, and so a new ETag (rule 30). Default 0.</summary>
     public long VersionMin { get; init; }
 
+    /// <summary>True if a register that exists keeps its version in spite of <see cref="VersionMin"/>.</summary>
+    internal bool RaisesOnlyDeleted { get; init; }
+
     /// <summary>Slots that must accept the record, even if a quorum is reached without them (rule M12).</summary>
     internal SlotSet MustHold { get; init; }
 
@@ -148,7 +151,8 @@ public sealed class Rewriter : RegisterTask
         try
         {
             var found = Promises.Decode(Promises.Highest);
-            AskToAccept(RecordCodec.Encode(VersionClock.Raise(_key, found, VersionMin) ?? found).Bytes.ToArray());
+            var raised = found.IsTombstone || !RaisesOnlyDeleted ? VersionClock.Raise(_key, found, VersionMin) : null;
+            AskToAccept(RecordCodec.Encode(raised ?? found).Bytes.ToArray());
         }
         catch (RecordFormatException)
         {

@@ -36,24 +36,24 @@ internal sealed class VersionRaiser(RegisterClient registers, long floor)
     {
         if (CanList(registers.Configuration))
         {
-            await RaiseRowsAsync(LockQueue.KeyPrefix, static (_, _) => true, pace, cancellationToken);
-            await RaiseRowsAsync(
-                options.Prefix,
-                (key, head) => options.Wants(key) && (options.IsRestore || head?.IsTombstone != false),
-                pace,
-                cancellationToken);
+            await RaiseRowsAsync(LockQueue.KeyPrefix, static _ => true, onlyDeleted: false, pace, cancellationToken);
+            await RaiseRowsAsync(options.Prefix, options.Wants, !options.IsRestore, pace, cancellationToken);
         }
     }
 
     /// <summary>Raises one register, unless the version that it has reached is high enough.</summary>
     /// <exception cref="AcceptorUnavailableException">Too few slots answer.</exception>
     /// <exception cref="InvalidOperationException">The register cannot be read.</exception>
-    public async Task RaiseAsync(RegisterKey key, long reached, CancellationToken cancellationToken)
+    public Task RaiseAsync(RegisterKey key, long reached, CancellationToken cancellationToken) =>
+        reached < floor ? RaiseAsync(key, onlyDeleted: false, cancellationToken) : Task.CompletedTask;
+
+    private async Task RaiseAsync(RegisterKey key, bool onlyDeleted, CancellationToken cancellationToken)
     {
         var timeout = new GrowingTimeout(registers.Options.Proposer.PhaseTimeout, registers.Time);
-        for (var began = registers.Time.GetTimestamp(); reached < floor;)
+        var began = registers.Time.GetTimestamp();
+        while (true)
         {
-            switch (await registers.Slots.RaiseVersionAsync(key, floor, timeout, cancellationToken))
+            switch (await registers.Slots.RaiseVersionAsync(key, floor, onlyDeleted, timeout, cancellationToken))
             {
                 case RewriteResult.Rewritten:
                     return;
@@ -72,7 +72,11 @@ internal sealed class VersionRaiser(RegisterClient registers, long floor)
     }
 
     private async Task RaiseRowsAsync(
-        string prefix, Func<RegisterKey, RecordHead?, bool> isWanted, Pace pace, CancellationToken cancellationToken)
+        string prefix,
+        Func<RegisterKey, bool> isWanted,
+        bool onlyDeleted,
+        Pace pace,
+        CancellationToken cancellationToken)
     {
         var (query, awaited) = (new ListQuery(prefix) { Limit = pace.PageSize }, registers.Configuration.All);
         do
@@ -86,9 +90,11 @@ internal sealed class VersionRaiser(RegisterClient registers, long floor)
             }
 
             // Any slot's copy may still be chosen. A promise may belong to a copy at a slot that has not answered.
-            var low = page.Rows.Where(rows => rows.Select(static found => HeadOf(found.Row))
-                .Any(head => !(head?.Version >= floor) && isWanted(rows.Key, head))).ToList();
-            await Task.WhenAll(low.Select(rows => RaiseAsync(rows.Key, reached: 0, cancellationToken)));
+            // But a slot may also have missed a write, so only the rewriter can tell that a register is deleted.
+            var low = page.Rows.Where(rows => isWanted(rows.Key) && rows.Select(static found => HeadOf(found.Row))
+                .Any(head => head is not { } known || (known.Version < floor && (known.IsTombstone || !onlyDeleted))))
+                .ToList();
+            await Task.WhenAll(low.Select(rows => RaiseAsync(rows.Key, onlyDeleted, cancellationToken)));
             await pace.AddAsync(registers: 0, (long)low.Count * BytesPerRegister, cancellationToken);
             (query, awaited) = (query with { After = page.Next }, page.Answered);
         }
