@@ -1,10 +1,16 @@
+using System.Buffers;
+using System.Reflection;
 using CasPaxos.Orleans.EventSourcing;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
-using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.EventSourcing;
 using Orleans.Serialization;
+using Orleans.Serialization.Buffers;
+using Orleans.Serialization.Codecs;
+using Orleans.Serialization.Configuration;
+using Orleans.Serialization.WireProtocol;
 using Orleans.Storage;
 
 namespace CasPaxos.Orleans.Journals.Tests;
@@ -54,6 +60,71 @@ public sealed class ChangedNumberTests
             return (grain, log);
         }
     }
+
+    [Fact]
+    public void A_decimal_with_a_codec_of_the_application_is_read_as_it_is()
+    {
+        var binary = NewSerializer(static services =>
+            services.Configure<TypeManifestOptions>(static types => types.FieldCodecs.Add(typeof(CurrencyCodec))));
+        var records = new EventRecords(new OrleansGrainStorageSerializer(binary), new(binary));
+
+        var record = records.OfEvent(new List<object> { 19.99m });
+
+        Assert.IsType<CurrencyCodec>(binary.SessionPool.CodecProvider.GetCodec<decimal>());
+        Assert.Equal([19.99m], records.ReadEvent<List<object>>(record));
+    }
+
+    [Fact]
+    public void An_event_whose_members_cannot_be_loaded_is_left_to_Orleans()
+    {
+        var binary = NewSerializer();
+        var payload = binary.SerializeToArray(new Till { Sum = 1 });
+
+        Assert.Equal(payload, new BinaryInspector(binary).RoundDecimals(new Unloadable(), payload).ToArray());
+    }
+
+    [Fact]
+    public void A_read_runs_no_finalizer_of_an_event_that_was_never_constructed()
+    {
+        var binary = NewSerializer();
+        var records = new EventRecords(new OrleansGrainStorageSerializer(binary), new(binary));
+
+        records.ReadEvent<Finalized>(records.OfEvent(new Finalized()));
+        GC.Collect();
+        GC.WaitForPendingFinalizers();
+
+        Assert.Equal(0, Finalized.Unconstructed);
+    }
+
+    private static Serializer NewSerializer(Action<IServiceCollection>? configure = null)
+    {
+        var services = new ServiceCollection().AddSerializer();
+        configure?.Invoke(services);
+        return services.BuildServiceProvider().GetRequiredService<Serializer>();
+    }
+
+    private sealed class CurrencyCodec : IFieldCodec<decimal>
+    {
+        public void WriteField<TBuffer>(
+            ref Writer<TBuffer> writer, uint fieldIdDelta, Type? expectedType, decimal value)
+            where TBuffer : IBufferWriter<byte>
+        {
+            ReferenceCodec.MarkValueField(writer.Session);
+            writer.WriteFieldHeader(fieldIdDelta, expectedType, typeof(decimal), WireType.Fixed64);
+            writer.WriteInt64(decimal.ToOACurrency(value));
+        }
+
+        public decimal ReadValue<TInput>(ref Reader<TInput> reader, Field field)
+        {
+            ReferenceCodec.MarkValueField(reader.Session);
+            return decimal.FromOACurrency(reader.ReadInt64());
+        }
+    }
+
+    private sealed class Unloadable() : TypeDelegator(typeof(Till))
+    {
+        public override bool IsEnum => throw new FileNotFoundException("An assembly is not deployed.");
+    }
 }
 
 [GenerateSerializer]
@@ -71,6 +142,17 @@ public sealed class Till
     public decimal Sum { get; set; }
 
     public void Apply(Till paid) => Sum += paid.Sum;
+}
+
+[GenerateSerializer]
+public sealed class Finalized
+{
+    ~Finalized() => Unconstructed += Name is null ? 1 : 0;
+
+    public static int Unconstructed { get; private set; }
+
+    [Id(0)]
+    public string Name { get; set; } = "";
 }
 
 public sealed class TillGrain : JournaledGrain<Till, Till>, ITillGrain

@@ -40,10 +40,19 @@ internal sealed class BinaryInspector(Serializer serializer)
     /// Returns what to read in place of a payload without a shape: the same, but with <see cref="Decimals"/> for the
     /// floating-point numbers whose members have become decimals.
     /// </summary>
-    public ReadOnlyMemory<byte> RoundDecimals(Type type, ReadOnlyMemory<byte> payload) =>
-        new ShapeComparison(this, new([]), type, payload) is { Substitutes.Count: > 0 } comparison
-            ? new WireWriter(comparison.Root!, comparison.Substitutes).ToArray()
-            : payload;
+    public ReadOnlyMemory<byte> RoundDecimals(Type type, ReadOnlyMemory<byte> payload)
+    {
+        try
+        {
+            return new ShapeComparison(this, new([]), type, payload) is { Substitutes.Count: > 0 } comparison
+                ? new WireWriter(comparison.Root!, comparison.Substitutes).ToArray()
+                : payload;
+        }
+        catch (Exception failure) when (failure is IOException or TypeLoadException)
+        {
+            return payload; // A member that is not stored has a type that cannot be loaded. Orleans does not need it.
+        }
+    }
 
     /// <summary>Returns the shape for a payload that names these types, in this order.</summary>
     public byte[] Describe(Type type, ReadOnlySpan<Type> named)

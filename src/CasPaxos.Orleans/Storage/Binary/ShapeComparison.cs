@@ -184,7 +184,8 @@ internal sealed class ShapeComparison
 
     private void CompareContent(WireField field, ShapeType stored, ShapeType present, Site site)
     {
-        if (present.Runtime == typeof(decimal) && ValueChange.FindDecimal(field, stored) is { } number)
+        if (present is { Kind: ShapeKind.Value, Name: "Decimal" }
+            && ValueChange.FindDecimal(field, stored) is { } number)
         {
             Substitutes[field] = WireField.Of(number);
         }

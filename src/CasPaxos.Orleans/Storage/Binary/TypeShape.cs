@@ -89,6 +89,15 @@ internal sealed class TypeShape
         }
     }
 
+    private static object CreateEmpty(Type type)
+    {
+        var empty = RuntimeHelpers.GetUninitializedObject(type);
+#pragma warning disable CA1816 // A finalizer that misses the work of its constructor could end the process.
+        GC.SuppressFinalize(empty);
+#pragma warning restore CA1816
+        return empty;
+    }
+
     private static T? Try<T>(Func<T?> ask)
         where T : class
     {
@@ -189,8 +198,7 @@ internal sealed class TypeShape
     /// <returns>True if it writes exactly the expected members.</returns>
     private bool Confirm(Type type, ShapeType shape)
     {
-        var written = Try(
-            () => WireField.Parse(_serializer.SerializeToArray(RuntimeHelpers.GetUninitializedObject(type))).Groups);
+        var written = Try(() => WireField.Parse(_serializer.SerializeToArray(CreateEmpty(type))).Groups);
         if (written is null)
         {
             return false;
