@@ -101,4 +101,8 @@ esac
 # Under Wine 8, the runtime needs a limit for the addresses that it reserves, and is stable only with few collections.
 export DOTNET_GCHeapHardLimit=200000000 DOTNET_GCgen0size=30000000 DOTNET_gcServer=0 DOTNET_gcConcurrent=0
 export DOTNET_EnableWriteXorExecute=0 DOTNET_ROOT_X64='C:\dotnet'
+
+# Linux puts the heap of a process at a random address. About one in 2,000 covers a page that Wine needs, and that
+# process then ends without a word. Some containers forbid fixed addresses.
+! setarch --addr-no-randomize true 2>/dev/null || wine=(setarch --addr-no-randomize "${wine[@]}")
 exec "${wine[@]}" "$@"
