@@ -24,8 +24,9 @@ internal static partial class ConnectionKeywords
 
     /// <param name="text">A connection string that the driver has refused.</param>
     /// <param name="newSettings">Returns empty settings of that driver.</param>
+    /// <param name="ignored">Keywords that are removed before the driver reads the text.</param>
     /// <returns>A clause without a full stop.</returns>
-    public static string Explain(string text, Func<DbConnectionStringBuilder> newSettings)
+    public static string Explain(string text, Func<DbConnectionStringBuilder> newSettings, params string[] ignored)
     {
         var pairs = new DbConnectionStringBuilder();
         if (!Succeeds(() => pairs.ConnectionString = text))
@@ -34,7 +35,7 @@ internal static partial class ConnectionKeywords
         }
 
         var beforePassword = Password().Split(text, count: 2)[0];
-        foreach (var keyword in pairs.Keys.Cast<string>())
+        foreach (var keyword in pairs.Keys.Cast<string>().Except(ignored, StringComparer.OrdinalIgnoreCase))
         {
             var pair = new DbConnectionStringBuilder();
             if (!Succeeds(() => pair[keyword] = pairs[keyword])

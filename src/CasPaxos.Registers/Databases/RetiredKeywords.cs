@@ -8,7 +8,7 @@ namespace CasPaxos.Registers.Databases;
 /// </summary>
 internal static class RetiredKeywords
 {
-    private static readonly string[] Keywords =
+    public static readonly string[] Keywords =
         ["Multiplexing", "Write Coalescing Buffer Threshold Bytes", "WriteCoalescingBufferThresholdBytes"];
 
     /// <summary>Removes them from a connection string for PostgreSQL. One without them stays as it was typed.</summary>
