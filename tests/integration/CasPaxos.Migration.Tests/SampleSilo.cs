@@ -4,6 +4,7 @@ using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Npgsql;
 using Orleans.Configuration;
 using Orleans.Serialization;
 using Orleans.Storage;
@@ -157,5 +158,12 @@ internal sealed class SampleSilo(TestScope scope, IHost host, Dictionary<string,
 
     public static GrainId Customer(string key) => GrainId.Create("customer", key);
 
-    public ValueTask DisposeAsync() => scope.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        await scope.DisposeAsync();
+
+        // Orleans' provider and EF Core use the pools of the process, which keep idle connections for five minutes.
+        // Each test has databases of its own, so these would add up to the limit of the shared server.
+        NpgsqlConnection.ClearAllPools();
+    }
 }
