@@ -3,9 +3,9 @@ using System.Data.Common;
 using System.Text.RegularExpressions;
 using CasPaxos.AdoNet;
 using CasPaxos.Orleans;
-using CasPaxos.Postgres;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Databases;
 using Npgsql;
 
 namespace CasPaxos.Client;
@@ -99,7 +99,7 @@ internal static partial class CommandRunner
 
     /// <summary>Says why a database of any product has failed, with the advice that fits its driver.</summary>
     public static string Causes(DbException failure) =>
-        failure is NpgsqlException ? PostgresFailures.Causes(failure) : AdoNetFailures.Causes(failure);
+        failure is NpgsqlException ? DatabaseFailures.Causes(failure) : AdoNetFailures.Causes(failure);
 
     /// <summary>An exception's message on one line, without the parameter name, which users do not know.</summary>
     public static string Sentence(Exception failure)

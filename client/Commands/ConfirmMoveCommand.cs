@@ -45,7 +45,9 @@ internal static class ConfirmMoveCommand
         var isOpen = false;
         try
         {
-            await connection.OpenAsync(context.Token);
+            await (connection is NpgsqlConnection postgres
+                ? ProductCheck.OpenAsync(postgres, context.Token)
+                : connection.OpenAsync(context.Token));
             isOpen = true;
             await using var command = connection.CreateCommand();
 #pragma warning disable CA2100 // Only a GUID is inserted.

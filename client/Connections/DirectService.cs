@@ -180,7 +180,7 @@ internal sealed class DirectService : IRegisterService
             try
             {
                 await using var connection = new NpgsqlConnection(settings.ConnectionString);
-                await connection.OpenAsync(cancellationToken);
+                await ProductCheck.OpenAsync(connection, cancellationToken);
                 return true;
             }
             catch (PostgresException answer)

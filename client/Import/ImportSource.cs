@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Runtime.CompilerServices;
 using CasPaxos.AdoNet;
 using CasPaxos.Postgres;
 using CasPaxos.Registers.Databases;
@@ -35,10 +36,24 @@ internal sealed class ImportSource(DbDataSource database, SqlDialect? dialect) :
     /// <summary>Reads the rows of one service, or with null those of all.</summary>
     public IAsyncEnumerable<StockRow> ReadAsync(string? serviceId, CancellationToken cancellationToken) =>
         dialect is null
-            ? new StockTable((NpgsqlDataSource)database, serviceId).ReadAsync(cancellationToken)
+            ? ReadPostgresAsync((NpgsqlDataSource)database, serviceId, cancellationToken)
             : new HashedStockTable(database, dialect, serviceId).ReadAsync(cancellationToken);
 
     public ValueTask DisposeAsync() => database.DisposeAsync();
+
+    private static async IAsyncEnumerable<StockRow> ReadPostgresAsync(
+        NpgsqlDataSource source, string? serviceId, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        await using (var connection = source.CreateConnection())
+        {
+            await ProductCheck.OpenAsync(connection, cancellationToken);
+        }
+
+        await foreach (var row in new StockTable(source, serviceId).ReadAsync(cancellationToken))
+        {
+            yield return row;
+        }
+    }
 
     private static DbDataSource Open(DbProviderFactory factory, string text, string driver, string advice)
     {

@@ -65,7 +65,7 @@ internal sealed class MigratedDatabase : IAsyncDisposable
     /// <exception cref="ClusterException">The server cannot hold a slot.</exception>
     public async Task OpenAsync(CancellationToken stop)
     {
-        await Connection.OpenAsync(stop);
+        await ProductCheck.OpenAsync(Connection, stop);
         await Sessions.ApplyAsync(Connection, Session, stop);
         var server = await ServerFacts.ReadAsync(Connection, stop);
         Facts = server.Problem is null

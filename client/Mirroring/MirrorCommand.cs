@@ -7,6 +7,7 @@ using CasPaxos.Orleans.Storage;
 using CasPaxos.Postgres;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Databases;
 using CasPaxos.Registers.Following;
 using Npgsql;
 
@@ -72,7 +73,7 @@ internal static class MirrorCommand
         try
         {
             await WaitForDataAsync(context, mirror, report);
-            await mirror.CheckAsync(context.Token);
+            await CheckAsync(context, mirror, database);
             var remains = await mirror.CountRemainsAsync(context.Token);
             report.ShowRemains(remains);
             if (context.Get(KeyPrefix) is not [_, ..] && remains.Exists(one => one.Kind == MirrorRemains.OtherStates))
@@ -92,13 +93,26 @@ internal static class MirrorCommand
         {
             throw new CommandFailedException(ExitCodes.Refused, $"Refused. {refusal.Message}");
         }
-        catch (NpgsqlException failure) when (PostgresFailures.IsOtherProduct(failure))
-        {
-            throw new CommandFailedException(ExitCodes.Failed, $"--to is not a PostgreSQL server. {OnlyPostgres}");
-        }
         catch (Exception failure) when (context.Interruption.Happened || IsOutage(failure))
         {
             throw Job.Stopped(context, failure, option: null);
+        }
+    }
+
+    private static async Task CheckAsync(CommandContext context, Mirror mirror, NpgsqlDataSource database)
+    {
+        try
+        {
+            await mirror.CheckAsync(context.Token);
+        }
+        catch (Exception failure) when (failure is not (TargetRefusedException or AdminException))
+        {
+            if (await ProductCheck.IsOtherProductAsync(failure, new(database.ConnectionString), context.Token))
+            {
+                throw new CommandFailedException(ExitCodes.Failed, $"--to is not a PostgreSQL server. {OnlyPostgres}");
+            }
+
+            throw;
         }
     }
 
@@ -131,7 +145,7 @@ internal static class MirrorCommand
             catch (Exception failure) when (IsOutage(failure) && !context.Interruption.Happened)
             {
                 report.ShowWait(failure is NpgsqlException
-                    ? $"The database has failed: {PostgresFailures.Causes(failure)}."
+                    ? $"The database has failed: {DatabaseFailures.Causes(failure)}."
                     : CommandRunner.Sentence(failure));
             }
         }

@@ -11,11 +11,6 @@ namespace CasPaxos.Postgres;
 /// </summary>
 internal static class PostgresFailures
 {
-    /// <summary>A clause without a full stop.</summary>
-    public const string OtherProduct =
-        "this is not a PostgreSQL server. For MariaDB or MySQL, begin the connection string with " +
-        "'Invariant=MySql.Data.MySqlConnector;'";
-
     /// <summary>The functions raise it if the database holds another acceptor than the caller expects.</summary>
     public const string WrongIdentity = "CP001";
 
@@ -44,10 +39,6 @@ internal static class PostgresFailures
     /// </summary>
     public static bool IsUnanswered(Exception failure) =>
         IsTimeout(failure) || failure is SocketException or NpgsqlException { InnerException: SocketException };
-
-    /// <summary>True if a server has answered, but not as PostgreSQL does.</summary>
-    public static bool IsOtherProduct(Exception failure) => failure.GetBaseException() is NpgsqlException other
-        && other.Message.Contains("unknown response", StringComparison.Ordinal);
 
     /// <summary>True if storage failed. Bugs of the caller and cancellations are no storage failures.</summary>
     public static bool IsStorageTrouble(Exception failure) =>
@@ -95,15 +86,12 @@ internal static class PostgresFailures
             return $"{answer.MessageText} (SQLSTATE {answer.SqlState}).{Advice(answer, sent)}";
         }
 
+        var causes = DatabaseFailures.Causes(failure);
         var what = IsTimeout(failure)
             ? sent ? "no answer in time" : "no connection in time"
-            : sent ? $"the connection was lost ({Causes(failure)})" : $"no connection ({Causes(failure)})";
+            : sent ? $"the connection was lost ({causes})" : $"no connection ({causes})";
         return $"{what}.";
     }
-
-    /// <inheritdoc cref="DatabaseFailures.Causes"/>
-    public static string Causes(Exception failure) =>
-        DatabaseFailures.Causes(failure) + (IsOtherProduct(failure) ? $"; {OtherProduct}" : "");
 
     private static bool IsTimeout(Exception failure) =>
         failure is OperationCanceledException or TimeoutException || failure.InnerException is TimeoutException;

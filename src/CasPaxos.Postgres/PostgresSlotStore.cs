@@ -68,11 +68,9 @@ internal sealed class PostgresSlotStore : IRefillableStore, IChangeLogStore
         }
         catch (Exception failure) when (!cancellationToken.IsCancellationRequested)
         {
-            // A greeting can make Npgsql throw any exception.
-            if (failure is not PostgresException && !PostgresFailures.IsUnanswered(failure)
-                && await MySqlGreeting.ArrivesAsync(_database.Parse(_slot), deadline.Token))
+            if (await ProductCheck.IsOtherProductAsync(failure, _database.Parse(_slot), deadline.Token))
             {
-                return facts with { Problem = $"{_place}: {PostgresFailures.OtherProduct}.", IsRefusing = true };
+                return facts with { Problem = $"{_place}: {ProductCheck.Advice}.", IsRefusing = true };
             }
 
             if (!PostgresFailures.IsStorageTrouble(failure))
@@ -83,8 +81,7 @@ internal sealed class PostgresSlotStore : IRefillableStore, IChangeLogStore
             return facts with
             {
                 Problem = PostgresFailures.Describe(_place, failure, sent: false).Message,
-                IsRefusing = failure is PostgresException { IsTransient: false } // Such as a wrong password.
-                    || PostgresFailures.IsOtherProduct(failure),
+                IsRefusing = failure is PostgresException { IsTransient: false }, // Such as a wrong password.
             };
         }
     }

@@ -1,4 +1,5 @@
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Databases;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Slots;
 using Npgsql;
@@ -37,7 +38,7 @@ internal sealed class SurvivingDatabase(NpgsqlConnection connection, DatabaseFac
         string problem;
         try
         {
-            await Detached.Start(() => connection.OpenAsync(cancellationToken));
+            await Detached.Start(() => ProductCheck.OpenAsync(connection, cancellationToken));
             await Sessions.ApplyAsync(connection, Sessions.Untimed, cancellationToken);
             var facts = await DatabaseFacts.ReadAsync(connection, cancellationToken);
             if (facts is { Identity.Unreadable: null })
@@ -49,7 +50,7 @@ internal sealed class SurvivingDatabase(NpgsqlConnection connection, DatabaseFac
         }
         catch (NpgsqlException failure)
         {
-            problem = $"{PostgresFailures.Causes(failure)}.";
+            problem = $"{DatabaseFailures.Causes(failure)}.";
         }
 
         await connection.DisposeAsync();
@@ -75,7 +76,7 @@ internal sealed class SurvivingDatabase(NpgsqlConnection connection, DatabaseFac
         catch (NpgsqlException failure)
         {
             throw new ClusterException(
-                $"The table caspaxos.register cannot be read: {PostgresFailures.Causes(failure)}. " +
+                $"The table caspaxos.register cannot be read: {DatabaseFailures.Causes(failure)}. " +
                 "A salvage needs the login of its owner.");
         }
     }

@@ -20,7 +20,7 @@ public sealed class GreetingTests
             using var server = new TcpListener(IPAddress.Loopback, 0);
             using var stop = new CancellationTokenSource();
             server.Start();
-            var greeting = GreetAsync(server, length, stop.Token);
+            var greeting = AnswerAsync(server, Greeting(length), stop.Token);
             var forgetful = $"Server=127.0.0.1;Port={((IPEndPoint)server.LocalEndpoint).Port};Database=shop;User ID=a";
 
             var facts = await Replicas.StoresOf(forgetful)[0].ProbeAsync(default);
@@ -34,6 +34,25 @@ public sealed class GreetingTests
         }
 
         Assert.True(missed.Count == 0, string.Join('\n', missed));
+    }
+
+    [Theory]
+    [InlineData("HTTP/1.1 400 Bad Request\r\n\r\n", true)]
+    [InlineData("N", false)] // PostgreSQL without TLS, which then closes the connection.
+    [InlineData("", false)]
+    public async Task Only_an_answer_that_PostgreSQL_never_gives_shows_another_product(string answer, bool isOther)
+    {
+        using var server = new TcpListener(IPAddress.Loopback, 0);
+        using var stop = new CancellationTokenSource();
+        server.Start();
+        var answering = AnswerAsync(server, System.Text.Encoding.ASCII.GetBytes(answer), stop.Token);
+        var port = ((IPEndPoint)server.LocalEndpoint).Port;
+
+        var facts = await Replicas.StoresOf($"Host=127.0.0.1;Port={port};Username=a")[0].ProbeAsync(default);
+
+        await stop.CancelAsync();
+        await Record.ExceptionAsync(() => answering);
+        Assert.Equal((isOther, isOther), (facts.IsRefusing, facts.Problem!.Contains("not a PostgreSQL server")));
     }
 
     [Fact]
@@ -58,16 +77,21 @@ public sealed class GreetingTests
         Assert.Equal(1, connections);
     }
 
-    private static async Task GreetAsync(TcpListener server, byte length, CancellationToken stop)
+    private static byte[] Greeting(byte length)
     {
         const byte ProtocolVersion = 10;
         var greeting = new byte[4 + length];
         (greeting[0], greeting[4]) = (length, ProtocolVersion);
         "5.5.5-10.11.14-MariaDB"u8.CopyTo(greeting.AsSpan(5));
+        return greeting;
+    }
+
+    private static async Task AnswerAsync(TcpListener server, byte[] answer, CancellationToken stop)
+    {
         while (!stop.IsCancellationRequested)
         {
             using var client = await server.AcceptTcpClientAsync(stop);
-            await client.GetStream().WriteAsync(greeting, stop);
+            await client.GetStream().WriteAsync(answer, stop);
             var stream = client.GetStream();
             client.Client.Shutdown(SocketShutdown.Send); // The server understands no answer of Npgsql.
             await Record.ExceptionAsync(() => stream.CopyToAsync(Stream.Null, stop));

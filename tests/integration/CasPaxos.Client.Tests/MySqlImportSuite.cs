@@ -119,9 +119,10 @@ public abstract class MySqlImportSuite(MySqlSource source)
         var noTable = await RunAsync([.. import, _replica]);
         var move = await CliProcess.RunAsync(
             ["cluster", "confirm-move", "--incarnation", $"{Guid.NewGuid()}", "--database", bare]);
+        var migrate = await CliProcess.RunAsync(["migrate", "--direct", bare]);
+        var salvage = await CliProcess.RunAsync(["salvage", "-", "--from", bare]);
 
-        Assert.Contains($"'{Invariant}'", without.Errors);
-        Assert.Contains($"'{Invariant}'", move.Errors);
+        Assert.All([without, move, migrate, salvage], refused => Assert.Contains($"'{Invariant}'", refused.Errors));
         Assert.Equal(0, advised.ExitCode);
         Assert.Equal(6, noTable.ExitCode);
         Assert.Matches("The states cannot be read: .*OrleansStorage", noTable.Errors);
