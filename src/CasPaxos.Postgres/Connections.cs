@@ -56,7 +56,7 @@ internal static partial class Connections
     /// <inheritdoc cref="ConnectionKeywords.Explain" path="/returns"/>
     /// <summary>Says why Npgsql cannot read a connection string.</summary>
     public static string Explain(string connectionString) => ConnectionKeywords.Explain(
-        connectionString, static () => new NpgsqlConnectionStringBuilder(), RetiredKeywords.Keywords);
+        RetiredKeywords.Remove(connectionString), static () => new NpgsqlConnectionStringBuilder());
 
     /// <summary>The slot and its address, for messages.</summary>
     public static string Place(NpgsqlConnectionStringBuilder settings, int slot) =>

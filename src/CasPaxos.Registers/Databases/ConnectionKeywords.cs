@@ -24,9 +24,8 @@ internal static partial class ConnectionKeywords
 
     /// <param name="text">A connection string that the driver has refused.</param>
     /// <param name="newSettings">Returns empty settings of that driver.</param>
-    /// <param name="ignored">Keywords that are removed before the driver reads the text.</param>
     /// <returns>A clause without a full stop.</returns>
-    public static string Explain(string text, Func<DbConnectionStringBuilder> newSettings, params string[] ignored)
+    public static string Explain(string text, Func<DbConnectionStringBuilder> newSettings)
     {
         var pairs = new DbConnectionStringBuilder();
         if (!Succeeds(() => pairs.ConnectionString = text))
@@ -35,7 +34,7 @@ internal static partial class ConnectionKeywords
         }
 
         var beforePassword = Password().Split(text, count: 2)[0];
-        foreach (var keyword in pairs.Keys.Cast<string>().Except(ignored, StringComparer.OrdinalIgnoreCase))
+        foreach (var keyword in pairs.Keys.Cast<string>())
         {
             var pair = new DbConnectionStringBuilder();
             if (!Succeeds(() => pair[keyword] = pairs[keyword])

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Text.RegularExpressions;
 
 namespace CasPaxos.Registers.Databases;
 
@@ -8,22 +9,39 @@ namespace CasPaxos.Registers.Databases;
 /// </summary>
 internal static class RetiredKeywords
 {
-    public static readonly string[] Keywords =
+    private static readonly string[] Keywords =
         ["Multiplexing", "Write Coalescing Buffer Threshold Bytes", "WriteCoalescingBufferThresholdBytes"];
 
-    /// <summary>Removes them from a connection string for PostgreSQL. One without them stays as it was typed.</summary>
+    /// <summary>Removes them from a connection string for PostgreSQL.</summary>
     public static string Remove(string connectionString)
+    {
+        // If it is malformed, Npgsql cannot read it either, and the message for that quotes no password.
+        if (Read(connectionString) is not { } kept || !Keywords.Any(kept.ContainsKey))
+        {
+            return connectionString;
+        }
+
+        Array.ForEach(Keywords, keyword => kept.Remove(keyword));
+
+        // The builder writes keywords in lower case, but a message about one should name it as it was typed. A cut
+        // keeps that. It is wrong only if a quoted value contains what looks like a retired keyword.
+        var cut = Regex.Replace(
+            connectionString,
+            $@"(?<=\A|;)\s*({string.Join('|', Keywords)})\s*=[^;]*;?",
+            "",
+            RegexOptions.IgnoreCase | RegexOptions.CultureInvariant);
+        return Read(cut)?.EquivalentTo(kept) == true ? cut : kept.ConnectionString;
+    }
+
+    private static DbConnectionStringBuilder? Read(string connectionString)
     {
         try
         {
-            var settings = new DbConnectionStringBuilder { ConnectionString = connectionString };
-            var count = settings.Count;
-            Array.ForEach(Keywords, keyword => settings.Remove(keyword));
-            return settings.Count < count ? settings.ConnectionString : connectionString;
+            return new() { ConnectionString = connectionString };
         }
         catch (ArgumentException)
         {
-            return connectionString; // Npgsql cannot read it either, and the message for that quotes no password.
+            return null;
         }
     }
 }

@@ -111,6 +111,7 @@ public sealed class UsageTests
         "Invariant=Oracle;Password=geheim")]
     [InlineData("cannot be read", "get", "k", "--clustering-connection", "Password=geheim;Port=none")]
     [InlineData("'Port' is", "get", "k", "--clustering-connection", "Multiplexing=false;Port=none;Password=geheim")]
+    [InlineData("'Port' is", "get", "k", "--direct", "Multiplexing=false;Port=none;Password=geheim")]
     [InlineData("cannot be read", "get", "k", "--direct", "Nonsense=1;Password=geheim")]
     public async Task Wrong_usage_is_told_in_two_lines_and_ends_with_1(string message, params string[] arguments)
     {

@@ -31,6 +31,13 @@ public sealed class RetiredKeywordsTests
         }
     }
 
+    [Theory]
+    [InlineData("Multiplexing=true;Host=db0;Port=none", "Host=db0;Port=none")]
+    [InlineData("Host=db0; MULTIPLEXING = 'true';WriteCoalescingBufferThresholdBytes=1;Port=1", "Host=db0;Port=1")]
+    [InlineData("Password='a;Multiplexing=b;';Multiplexing=true", "password=\"a;Multiplexing=b;\"")]
+    public void The_rest_stays_as_it_was_typed_unless_that_would_change_a_value(string text, string expected) =>
+        Assert.Equal(expected, RetiredKeywords.Remove(text));
+
     [Fact]
     public void A_malformed_text_is_left_to_the_driver() =>
         Assert.Equal("Multiplexing=true;Password='a", RetiredKeywords.Remove("Multiplexing=true;Password='a"));
