@@ -78,7 +78,7 @@ public class LoggedProcess : IAsyncDisposable, ILeftover
     }
 
     /// <summary>Freezes the process. Its connections stay open, but it does not answer.</summary>
-    public void Pause() => Processes.Signal(Id!.Value, Processes.SigStop);
+    public void Pause() => Processes.Pause(Id!.Value);
 
     /// <summary>Continues the process after a pause.</summary>
     public void Resume() => Processes.Signal(Id!.Value, Processes.SigCont);

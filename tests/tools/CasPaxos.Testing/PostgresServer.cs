@@ -140,7 +140,7 @@ public sealed class PostgresServer : ITestServer, IAsyncDisposable, ILeftover
     public Task KillAsync() => EndAsync(id =>
     {
         // The main process is frozen first, so that it cannot start a new process while we list the others.
-        Processes.Signal(id, Processes.SigStop);
+        Processes.Pause(id);
         foreach (var member in Processes.Family(id))
         {
             Processes.Signal(member, Processes.SigKill);

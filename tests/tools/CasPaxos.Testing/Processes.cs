@@ -105,21 +105,49 @@ internal static class Processes
     /// <summary>Sends a signal. Has no effect if the process has ended.</summary>
     public static void Signal(int id, int signal) => _ = SendSignal(id, signal);
 
+    /// <summary>
+    /// Freezes a process, and waits until none of its threads can run. The signal stops them only once one of them
+    /// gets a core, so on a busy machine the others can still answer a request.
+    /// </summary>
+    public static void Pause(int id)
+    {
+        Signal(id, SigStop);
+
+        // The limit is for a process that somebody else continues meanwhile.
+        SpinWait.SpinUntil(() => !HasLiveThread(id), TimeSpan.FromSeconds(30));
+    }
+
     /// <summary>True if a process group still has a process.</summary>
     public static bool IsGroupAlive(int id) => SendSignal(-id, 0) == 0;
 
     /// <summary>True if a process exists and is not a zombie.</summary>
-    public static bool IsAlive(int id)
+    public static bool IsAlive(int id) => StateOf($"/proc/{id}") is not ('Z' or 'X');
+
+    /// <summary>A thread that waits for a disk does not count, because it stops before it leaves the kernel.</summary>
+    private static bool HasLiveThread(int id)
+    {
+        try
+        {
+            return Directory.GetDirectories($"/proc/{id}/task").Any(static thread => StateOf(thread) is 'R' or 'S');
+        }
+        catch (IOException)
+        {
+            return false; // The process has ended in the meantime.
+        }
+    }
+
+    /// <summary>Returns the letter that ps shows for a process or a thread, and X if it has ended.</summary>
+    private static char StateOf(string folder)
     {
         try
         {
             // The state follows the name of the program. The name may contain spaces and brackets.
-            var stat = File.ReadAllText($"/proc/{id}/stat");
-            return stat[stat.LastIndexOf(')') + 2] is not ('Z' or 'X');
+            var stat = File.ReadAllText($"{folder}/stat");
+            return stat[stat.LastIndexOf(')') + 2];
         }
         catch (IOException)
         {
-            return false;
+            return 'X';
         }
     }
 
