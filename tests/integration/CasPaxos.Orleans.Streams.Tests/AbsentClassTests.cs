@@ -6,6 +6,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.DurableJobs;
 using Orleans.Metadata;
+using Orleans.Reminders;
 using Orleans.Streams;
 using Orleans.Timers;
 
@@ -27,6 +28,7 @@ public sealed class AbsentClassTests
     private readonly TestStore.Memory _store = new();
     private readonly StreamId _stream = StreamId.Create(NumberReaderGrain.Namespace, $"{Guid.NewGuid():N}");
     private readonly GrainId _chore = GrainId.Create("chore", $"{Guid.NewGuid():N}");
+    private readonly ReminderClock _clock = new();
     private Action<ISiloBuilder> _add = static _ => { };
 
     private Inbox<int> Inbox => NumberReaderGrain.InboxOf(_stream);
@@ -206,10 +208,10 @@ public sealed class AbsentClassTests
     [Fact]
     public async Task A_tick_is_repeated_when_its_class_is_back()
     {
-        _add = static silo => silo.UseCasPaxosReminders();
+        _add = silo => UseReminders(silo);
         await using var node = await StartNodeAsync();
 
-        await node.Client.GetGrain<IPlannerGrain>(0).RemindAsync(_chore);
+        await RemindAsync(node, _chore);
         await node.WaitForLogAsync(3024);
         await using var worker = await StartWorkerAsync(node);
 
@@ -220,14 +222,14 @@ public sealed class AbsentClassTests
     public async Task A_late_tick_is_tried_again_if_the_returning_silo_cannot_be_reached_at_first()
     {
         var failures = 0;
-        _add = silo => silo.UseCasPaxosReminders().AddOutgoingGrainCallFilter(call =>
+        _add = silo => UseReminders(silo).AddOutgoingGrainCallFilter(call =>
             call.TargetId == _chore && call.SourceId?.Type != OrleansInternals.Reminders
             && Interlocked.Increment(ref failures) <= 2
                 ? throw new SiloUnavailableException()
                 : call.Invoke());
         await using var node = await StartNodeAsync();
 
-        await node.Client.GetGrain<IPlannerGrain>(0).RemindAsync(_chore);
+        await RemindAsync(node, _chore);
         await node.WaitForLogAsync(3024);
         await using var worker = await StartWorkerAsync(node);
 
@@ -237,11 +239,11 @@ public sealed class AbsentClassTests
     [Fact]
     public async Task A_late_tick_activates_a_grain_that_fails_only_once()
     {
-        _add = static silo => silo.UseCasPaxosReminders();
+        _add = silo => UseReminders(silo);
         var broken = GrainId.Create("chore", $"broken{_chore.Key}");
         await using var node = await StartNodeAsync();
         var missed = node.Services.GetRequiredService<MissedTicks>();
-        await node.Client.GetGrain<IPlannerGrain>(0).RemindAsync(broken);
+        await RemindAsync(node, broken);
         await node.WaitForLogAsync(3024);
 
         await using var worker = await StartWorkerAsync(node);
@@ -259,7 +261,7 @@ public sealed class AbsentClassTests
     {
         // Of so many reminders, some belong to the silo that stays.
         List<GrainId> slow = [.. Enumerable.Range(0, 20).Select(one => GrainId.Create("chore", $"{_chore.Key}{one}"))];
-        _add = silo => silo.UseCasPaxosReminders().AddOutgoingGrainCallFilter(async call =>
+        _add = silo => UseReminders(silo).AddOutgoingGrainCallFilter(async call =>
         {
             await call.Invoke();
             var isProbe = call.MethodName == nameof(IManagementGrain.GetRuntimeStatistics);
@@ -270,7 +272,7 @@ public sealed class AbsentClassTests
         missed.EvictionTime = TimeSpan.MaxValue;
         await using (await StartWorkerAsync(node))
         {
-            await Task.WhenAll(slow.Select(node.Client.GetGrain<IPlannerGrain>(0).RemindAsync));
+            await RemindAsync(node, slow);
             await Eventually.HoldsAsync(() => Task.FromResult(slow.TrueForAll(one => ChoreGrain.CallsOf(one) > 0)));
             await Task.Delay(TimeSpan.FromSeconds(2)); // The failures return, and the silo asks.
             await Eventually.HoldsAsync(() => Task.FromResult(missed.IsEmpty == answers));
@@ -286,6 +288,15 @@ public sealed class AbsentClassTests
 
     private static KnownSubscribers KnownOn(SingleSilo silo) =>
         silo.Services.GetRequiredKeyedService<KnownSubscribers>(SingleSilo.Provider);
+
+    private ISiloBuilder UseReminders(ISiloBuilder silo) => silo.UseCasPaxosReminders().ConfigureServices(
+        services => services.AddKeyedSingleton<TimeProvider>(ReminderTimeProviderNames.Reminders, _clock));
+
+    private async Task RemindAsync(SingleSilo node, params IEnumerable<GrainId> grains)
+    {
+        await Task.WhenAll(grains.Select(node.Client.GetGrain<IPlannerGrain>(0).RemindAsync));
+        _clock.Start();
+    }
 
     private async Task<SingleSilo> StartAfterWorkerAsync()
     {
@@ -334,8 +345,11 @@ public sealed class ChoreGrain : Grain, IChoreGrain, IDurableJobHandler, IRemind
     private int Count() => Calls.AddOrUpdate(this.GetGrainId(), 1, static (_, calls) => calls + 1);
 }
 
-public sealed class PlannerGrain : Grain, IPlannerGrain
+public sealed class PlannerGrain(IReminderRegistry reminders) : Grain, IPlannerGrain
 {
-    public Task RemindAsync(GrainId grain) => ServiceProvider.GetRequiredService<IReminderRegistry>()
-        .RegisterOrUpdateReminder(grain, "monthly", TimeSpan.FromSeconds(1), TimeSpan.FromDays(30));
+    public async Task RemindAsync(GrainId grain)
+    {
+        await reminders.RegisterOrUpdateReminder(grain, "monthly", TimeSpan.FromSeconds(1), TimeSpan.FromDays(30));
+        await reminders.GetReminder(grain, "monthly"); // See ReminderClock.
+    }
 }

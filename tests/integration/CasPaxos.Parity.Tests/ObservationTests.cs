@@ -78,6 +78,7 @@ public sealed partial class ObservationTests(ITestOutputHelper output)
         await client.GetStreamProvider(seen.Streams).GetStream<string>(ObservedGrain.Namespace, "subscriber")
             .OnNextAsync("news");
         await Grain("planner").PlanAsync();
+        seen.Clock.Start();
         for (var request = 0; request < 10; request++)
         {
             await seen.RequestAsync(isSampled: request % 5 == 0, Grain("writer").WriteAsync);

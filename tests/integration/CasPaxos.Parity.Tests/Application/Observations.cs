@@ -1,8 +1,10 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Orleans.Reminders;
 
 namespace CasPaxos.Parity.Tests;
 
@@ -35,6 +37,8 @@ internal sealed class Observations : IIncomingGrainCallFilter, IOutgoingGrainCal
     /// <summary>The name of the stream provider to use.</summary>
     public string Streams { get; }
 
+    public ReminderClock Clock { get; } = new();
+
     public ConcurrentDictionary<string, int> Counts { get; } = [];
 
     /// <summary>The first message of each warning.</summary>
@@ -44,7 +48,8 @@ internal sealed class Observations : IIncomingGrainCallFilter, IOutgoingGrainCal
     {
         host.Logging.AddProvider(this);
         host.Services.AddSingleton(this).AddSingleton<IIncomingGrainCallFilter>(this)
-            .AddSingleton<IOutgoingGrainCallFilter>(this);
+            .AddSingleton<IOutgoingGrainCallFilter>(this)
+            .AddKeyedSingleton<TimeProvider>(ReminderTimeProviderNames.Reminders, Clock);
     }
 
     public void Count(string what) => Counts.AddOrUpdate(what, 1, static (_, count) => count + 1);

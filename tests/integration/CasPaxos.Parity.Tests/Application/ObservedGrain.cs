@@ -62,9 +62,13 @@ public sealed class ObservedGrain(
 
     public async Task PlanAsync()
     {
-        await this.RegisterOrUpdateReminder("daily", TimeSpan.FromSeconds(1), TimeSpan.FromDays(1));
-        await services.GetRequiredService<IReminderRegistry>().RegisterOrUpdateReminder(
-            GrainId.Create("observed", "failing sleeper"), "daily", TimeSpan.FromSeconds(1), TimeSpan.FromDays(1));
+        var reminders = services.GetRequiredService<IReminderRegistry>();
+        foreach (var grain in (GrainId[])[this.GetGrainId(), GrainId.Create("observed", "failing sleeper")])
+        {
+            await reminders.RegisterOrUpdateReminder(grain, "daily", TimeSpan.FromSeconds(1), TimeSpan.FromDays(1));
+            await reminders.GetReminder(grain, "daily"); // See ReminderClock.
+        }
+
         await services.GetRequiredService<ILocalDurableJobManager>().ScheduleJobAsync(
             new() { Target = this.GetGrainId(), JobName = "once", DueTime = DateTimeOffset.UtcNow }, default);
     }
