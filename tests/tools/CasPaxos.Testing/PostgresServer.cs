@@ -148,10 +148,10 @@ public sealed class PostgresServer : ITestServer, IAsyncDisposable, ILeftover
     });
 
     /// <summary>Freezes all processes of the server. Connections stay open, but the server does not answer.</summary>
-    public Task PauseAsync() => SignalAll(Processes.SigStop);
+    public Task PauseAsync() => ForEachProcess(Processes.Pause);
 
     /// <summary>Continues the server after a pause.</summary>
-    public Task ResumeAsync() => SignalAll(Processes.SigCont);
+    public Task ResumeAsync() => ForEachProcess(static id => Processes.Signal(id, Processes.SigCont));
 
     /// <summary>Makes a physical backup of the running server with pg_basebackup.</summary>
     /// <param name="target">The disk to which the backup is synced; null not to sync it.</param>
@@ -324,14 +324,15 @@ public sealed class PostgresServer : ITestServer, IAsyncDisposable, ILeftover
         _postmaster = null;
     }
 
-    private Task SignalAll(int signal)
+    private Task ForEachProcess(Action<int> act)
     {
         if (_postmaster is { } postmaster)
         {
-            // The main process gets the signal first, so that it cannot start a new process in the meantime.
-            foreach (var member in Processes.Family(postmaster.Id))
+            // The main process comes first, so that a pause keeps it from starting another while we list them.
+            act(postmaster.Id);
+            foreach (var child in Processes.Family(postmaster.Id).Skip(1))
             {
-                Processes.Signal(member, signal);
+                act(child);
             }
         }
 

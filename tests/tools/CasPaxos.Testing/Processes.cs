@@ -93,7 +93,7 @@ internal static class Processes
         foreach (var folder in Directory.EnumerateDirectories("/proc"))
         {
             if (int.TryParse(Path.GetFileName(folder), CultureInfo.InvariantCulture, out var id)
-                && ParentOf(id) == parent)
+                && ReadStatus(folder)?.Parent == parent)
             {
                 family.Add(id);
             }
@@ -137,27 +137,16 @@ internal static class Processes
     }
 
     /// <summary>Returns the letter that ps shows for a process or a thread, and X if it has ended.</summary>
-    private static char StateOf(string folder)
-    {
-        try
-        {
-            // The state follows the name of the program. The name may contain spaces and brackets.
-            var stat = File.ReadAllText($"{folder}/stat");
-            return stat[stat.LastIndexOf(')') + 2];
-        }
-        catch (IOException)
-        {
-            return 'X';
-        }
-    }
+    private static char StateOf(string folder) => ReadStatus(folder)?.State ?? 'X';
 
-    private static int? ParentOf(int id)
+    private static (char State, int Parent)? ReadStatus(string folder)
     {
         try
         {
-            var stat = File.ReadAllText($"/proc/{id}/stat");
+            // The fields follow the name of the program. The name may contain spaces and brackets.
+            var stat = File.ReadAllText($"{folder}/stat");
             var fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
-            return int.Parse(fields[1], CultureInfo.InvariantCulture);
+            return (fields[0][0], int.Parse(fields[1], CultureInfo.InvariantCulture));
         }
         catch (IOException)
         {

@@ -79,9 +79,18 @@ internal sealed class Machine(int place, IPAddress address, string directory, Fu
         lock (_gate)
         {
             _isPaused = isPaused;
-            if (_silo?.Id is { } id)
+            if (_silo?.Id is not { } id)
             {
-                Processes.Signal(id, isPaused ? Processes.SigStop : Processes.SigCont);
+                return;
+            }
+
+            if (isPaused)
+            {
+                Processes.Pause(id);
+            }
+            else
+            {
+                Processes.Signal(id, Processes.SigCont);
             }
         }
     }

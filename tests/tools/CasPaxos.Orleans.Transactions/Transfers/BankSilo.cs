@@ -66,7 +66,7 @@ internal sealed class BankSilo(TemporaryFolder folder, string name, IReadOnlyDic
     {
         if (_process?.Id is { } id)
         {
-            Processes.Signal(id, Processes.SigStop);
+            Processes.Pause(id);
             await Task.Delay(time);
             Processes.Signal(id, Processes.SigCont);
         }
