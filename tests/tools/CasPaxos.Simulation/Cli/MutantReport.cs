@@ -1,9 +1,10 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 
 namespace CasPaxos.Simulation;
 
-/// <summary>Runs mutants and prints which seed caught each of them.</summary>
+/// <summary>Runs mutants, and prints which seed has caught each of them as soon as it is known.</summary>
 internal static class MutantReport
 {
     /// <summary>Runs mutants. The exit code is 1 if one survives.</summary>
@@ -15,19 +16,18 @@ internal static class MutantReport
             MutantCompiler.Apply(mutant); // A mutant that does not fit the code must fail now, and not after minutes.
         }
 
-        var results = new MutantResult[mutants.Count];
-        Parallel.For(
-            0,
-            mutants.Count,
-            new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount },
-            i => results[i] = MutantRunner.Run(mutants[i], first, prefersChecker: mutants.Count == 1));
-        output.WriteLine($"{"mutant",-32}{"seed",8}{"seeds",8}{"seconds",9}  caught by");
+        output.WriteLine($"{"mutant",-44}{"seed",12}{"seeds",8}{"seconds",9}  caught by");
         var survivors = 0;
+
+        // Neighbours in the list take similar times, so a thread takes one at a time, and not a range of slow ones.
+        var results = Partitioner.Create(mutants, EnumerablePartitionerOptions.NoBuffering).AsParallel()
+            .WithMergeOptions(ParallelMergeOptions.NotBuffered)
+            .Select(mutant => MutantRunner.Run(mutant, first, prefersChecker: mutants.Count == 1));
         foreach (var result in results)
         {
             var seed = result.Seed?.ToString(CultureInfo.InvariantCulture) ?? "-";
             survivors += result.Seed is null ? 1 : 0;
-            output.Write($"{result.Mutant.Name,-32}{seed,8}{result.Seeds,8}");
+            output.Write($"{result.Mutant.Name,-44}{seed,12}{result.Seeds,8}");
             output.WriteLine(string.Create(
                 CultureInfo.InvariantCulture, $"{result.Elapsed.TotalSeconds,9:F1}  {result.CaughtBy}"));
         }
