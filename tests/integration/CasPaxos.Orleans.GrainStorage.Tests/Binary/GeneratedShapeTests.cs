@@ -78,11 +78,13 @@ public sealed class GeneratedShapeTests
         var libraries = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
             .Where(path => Path.GetFileName(path).Split('.')
                 is ["System", ..] or ["Microsoft", "Extensions", ..] or ["Orleans", "Serialization", ..]);
+
+        // A concurrent build would occupy the thread pool, and the tests beside this one would time out.
         var compilation = CSharpCompilation.Create(
             "GeneratedShapes",
             sources.Select(source => CSharpSyntaxTree.ParseText(source)),
             libraries.Select(path => MetadataReference.CreateFromFile(path)),
-            new(OutputKind.DynamicallyLinkedLibrary));
+            new(OutputKind.DynamicallyLinkedLibrary, concurrentBuild: false));
         var generators = Assembly.LoadFile(Path.Combine(AppContext.BaseDirectory, "Orleans.CodeGenerator.bin"))
             .GetExportedTypes().Where(type => type.IsDefined(typeof(GeneratorAttribute)))
             .Select(type => (IIncrementalGenerator)Activator.CreateInstance(type)!).ToArray();
