@@ -192,9 +192,10 @@ internal abstract class Scene
         {
             return failure is OrleansTransactionAbortedException ? Told.Aborted : Told.InDoubt;
         }
-        catch (Exception) when (transaction.IsFaulted)
+        catch (Exception) when (transaction.IsFaulted || transaction.IsCanceled)
         {
-            return Told.Aborted; // Orleans passes on the error of a failed Abort.
+            // Orleans passes on the error of a failed Abort. For a message that has expired, it is a cancellation.
+            return Told.Aborted;
         }
         catch (TimeoutException)
         {
