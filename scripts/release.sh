@@ -3,9 +3,9 @@
 #
 #   scripts/release.sh COMMIT
 #
-# It ships the commit's API, saves its reference assemblies, manual, chart and samples of stored data, and makes it the
-# baseline of package validation and of the upgrade campaigns. It needs the repository's history, PostgreSQL,
-# MariaDB and zip.
+# It ships the commit's API, saves its samples of stored data, and makes it the baseline of package validation and of
+# the upgrade campaigns. Its reference assemblies, manual and chart replace those of the release before. It needs the
+# repository's history, PostgreSQL, MariaDB and zip.
 #   WORK   a folder that keeps the build between runs; default: a temporary one
 #   BUILD  the command that builds a project in Release
 set -euo pipefail
@@ -37,11 +37,12 @@ write_list() {
 echo "== build $commit"
 git archive "$commit" | tar -x -C "$work"
 dotnet new sln --force --name Released --format sln --output "$work" >/dev/null
-dotnet sln "$work/Released.sln" add "$work"/src/*/*.csproj "$work"/client/*.csproj >/dev/null
+dotnet sln "$work/Released.sln" add --include-references false "$work"/{src/*,client,compatibility/*}/*.csproj \
+    >/dev/null
 $build "$work/Released.sln"
 
 echo "== samples"
-[ -d "$consumers/$commit" ] || cp -r "$consumers/$previous" "$consumers/$commit"
+[ -d "$consumers/$commit" ] || mv "$consumers/$previous" "$consumers/$commit" # It reads the earlier samples too.
 cp -rT "$consumers/$commit" "$work/consumer"
 sed -i -E -e 's#<PackageReference Include="(CasPaxos[^"]*)"[^>]*>#<ProjectReference Include="../src/\1/\1.csproj" />#' \
     -e 's# Version="[^"]*"##' "$work/consumer/Consumer.csproj"
@@ -55,9 +56,10 @@ WORK=$work BUILD=$build "$samples/make.sh" "$commit"
 tar czf "$samples/$commit/application.tar.gz" -C "$run/data" .
 
 echo "== API"
+charts=tests/integration/CasPaxos.Console.Tests/Samples
+rm -rf compatibility/{manuals,released}/* compatibility/removed/*.xml "$charts"/chart-*.tgz
 scripts/released-manual.sh "$commit"
-git archive --format=tar.gz "$commit:deploy/helm" caspaxos \
-    >"tests/integration/CasPaxos.Console.Tests/Samples/chart-$commit.tgz"
+git archive --format=tar.gz "$commit:deploy/helm" caspaxos >"$charts/chart-$commit.tgz"
 scripts/released-api.sh "$commit" "$work"
 for list in "$work"/src/*/PublicAPI.Unshipped.txt; do
     folder=src/$(basename "$(dirname "$list")")
@@ -66,8 +68,7 @@ for list in "$work"/src/*/PublicAPI.Unshipped.txt; do
 done
 
 sed -i "s#released/$previous/#released/$commit/#" Directory.Build.targets
-protocol=$(sed -nE 's/.*const int Protocol\w* = ([0-9]+);/\1/p' "$work/src/CasPaxos.Registers/Versions.cs" |
-    sort -n | tail -1)
+protocol=$(sed -nE 's/.*const int Protocol = ([0-9]+);/\1/p' "$work/src/CasPaxos.Registers/Versions.cs")
 echo "release $whole $protocol" >>"$baseline"
 
 cat <<END

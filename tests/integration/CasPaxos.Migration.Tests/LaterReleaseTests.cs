@@ -42,12 +42,7 @@ public sealed class LaterReleaseTests(SampleServer samples)
         Skip.If(MariaDbServer.SkipReason is not null, MariaDbServer.SkipReason);
         await using var scope = new TestScope();
         var server = scope.AddServer(await MariaDbServer.StartAsync());
-        var databases = await Task.WhenAll(Sample.Slots.Select(async slot =>
-        {
-            var database = await server.CreateReplicaAsync($"mariadb{slot}");
-            await server.ExecuteAsync(await SampleServer.ReadDumpAsync(release, $"mariadb{slot}"), $"mariadb{slot}");
-            return database;
-        }));
+        var databases = await SampleServer.LoadMariaDbAsync(server, release);
 
         using (var cluster = await ClusterSlots.OpenAsync(
             [.. databases.Select(static (text, slot) => DatabaseStores.Of(text, slot, PatientOptions.Acceptors))],
@@ -138,6 +133,8 @@ public sealed class LaterReleaseTests(SampleServer samples)
     [InlineData("d069fe5", "invoice/ada", "vip")]
     [InlineData("562cf8c", "basket/ada", "article 498")]
     [InlineData("562cf8c", "invoice/ada", "vip")]
+    [InlineData("2300610", "basket/ada", "article 498")]
+    [InlineData("2300610", "invoice/ada", "vip")]
     [Trait("Category", "Slow")]
     public async Task The_continuous_backup_of_an_application_shows_its_binary_states(
         string release, string grain, string text)

@@ -65,6 +65,15 @@ public sealed class SampleServer : IAsyncLifetime
         return name;
     }
 
+    /// <summary>Loads the three MariaDB databases of a sample, and returns their connection strings.</summary>
+    internal static Task<string[]> LoadMariaDbAsync(MariaDbServer server, string release) =>
+        Task.WhenAll(Sample.Slots.Select(async slot =>
+        {
+            var database = await server.CreateReplicaAsync($"mariadb{slot}");
+            await server.ExecuteAsync(await ReadDumpAsync(release, $"mariadb{slot}"), $"mariadb{slot}");
+            return database;
+        }));
+
     public async Task InitializeAsync()
     {
         if (PostgresBinaries.SkipReason is null)

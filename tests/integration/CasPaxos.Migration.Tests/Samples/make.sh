@@ -46,6 +46,13 @@ if [ -d "$work/sql/mysql" ]; then
     mariadb="Invariant=MySql.Data.MySqlConnector;Server=$run/mariadb.socket;User ID=root"
 fi
 
+# From 0.8 on, the replicas in databases have change logs. Each gets an entry, and the mirror stores its position.
+log_changes() {
+    [ -d "$work/sql/change-log" ] || return 0
+    "${cli[@]}" cluster change-log on "$@"
+    "${cli[@]}" put logged yes "$@"
+}
+
 cp "$here/Writer.cs" "$work/writer"
 cat >"$work/writer/Writer.csproj" <<PROJECT
 <Project Sdk="Microsoft.NET.Sdk.Web">
@@ -100,6 +107,7 @@ if [ "$symbol" != FIRST ]; then
     caspaxos() { "${cli[@]}" "$@" "${direct[@]}"; }
     caspaxos cluster readdress --slot 0 --to "$connection;Database=postgres0" # Writes the configuration register.
     caspaxos export "$out/export"
+    log_changes "${direct[@]}"
     tar czf "$out/node.tar.gz" -C "$run/node" .
 fi
 
@@ -110,10 +118,11 @@ if [ -n "$mariadb" ]; then
 
     # The question to the silos stays in the cluster.
     "${cli[@]}" cluster replace --slot 2 --with "$mariadb;Database=mariadb3" --dry-run "${on_mariadb[@]}"
+    log_changes "${on_mariadb[@]}"
     for slot in 0 1 2; do
-        # The first line is a command for MariaDB's own client.
-        mariadb-dump "${login[@]}" --hex-blob --skip-comments "mariadb$slot" | grep -v '^/\*M*!999999' |
-            gzip -9n >"$out/mariadb$slot.sql.gz"
+        # The first line and the delimiters of triggers are for MariaDB's own client.
+        mariadb-dump "${login[@]}" --hex-blob --skip-comments "mariadb$slot" |
+            sed -e '/^\/\*M*!999999/d' -e '/^DELIMITER /d' -e 's/;;$/;/' | gzip -9n >"$out/mariadb$slot.sql.gz"
     done
 fi
 

@@ -79,7 +79,8 @@ public sealed class Clerk(
     : Grain, IClerk, IDurableJobHandler
 {
     public override Task OnActivateAsync(CancellationToken cancellationToken) => this.GetStreamProvider("events")
-        .GetStream<string>("orders", this.GetPrimaryKeyString()).SubscribeAsync((order, _) => inbox.TakeAsync(order));
+        .GetStream<string>("orders", this.GetPrimaryKeyString())
+        .SubscribeAsync((order, _) => inbox.TakeAsync(order.Split(' ')[0]));
 
     public async Task WriteAsync(string text)
     {

@@ -1,10 +1,10 @@
-// An application of a release. Never change it: it shows that such applications still compile and run, and that they
-// find what they stored with that release.
+// The application that has stored the samples of 0.6 to 0.8. It must find all of that with today's packages.
 // Arguments: "write" or "read", a folder for the node and its backups, and three free ports.
 #pragma warning disable ORLEANSEXP005 // Orleans marks its journaling as experimental.
 
 using System.Globalization;
 using System.Net;
+using System.Security.Cryptography;
 using CasPaxos.Changes;
 using CasPaxos.Logs;
 using CasPaxos.Orleans;
@@ -82,7 +82,7 @@ async Task WriteAsync()
         .AnyAsync(log => log.Metadata.ContainsKey("CasPaxosFailedJobs")));
     await UntilAsync(ledger.IsTrimmedAsync);
     await UntilAsync(async () => (await streams.GetQueuesAsync()).Count == 4);
-    await OrdersOf(host).OnNextAsync("second");
+    await OrdersOf(host).OnNextAsync($"second {RandomNumberGenerator.GetHexString(140_000)}"); // A batch of its own.
     await UntilAsync(async () => await streams.ListStuckConsumersAsync().AnyAsync());
     await UndoFromContinuousBackupAsync();
     await DeleteBusyRegisterAsync();

@@ -1,0 +1,54 @@
+using CasPaxos.Client.Tests;
+using CasPaxos.Testing;
+
+namespace CasPaxos.Migration.Tests;
+
+/// <summary>The change logs that a release has turned on stay on, keep their entries, and get today's writes.</summary>
+[Collection(SampleServer.Name)]
+public sealed class ChangeLogSampleTests(SampleServer samples)
+{
+    public static TheoryData<string> Releases =>
+    [
+        .. Sample.ReleasesWith("expected.txt")
+            .Where(release => File.ReadAllText(Sample.PathOf(release, "formats.txt")).Contains("ClusterLogs ")),
+    ];
+
+    [SkippableTheory]
+    [MemberData(nameof(Releases))]
+    public async Task The_logs_in_PostgreSQL_go_on(string release)
+    {
+        var sample = await samples.LoadAsync(release, "postgres");
+
+        await GoOnAsync(sample.Direct(Sample.Slots), (slot, key) =>
+            sample.ExecuteAsync(slot, $"SELECT count(*) FROM caspaxos_log.change WHERE key = '{key}'"));
+    }
+
+    [SkippableTheory]
+    [MemberData(nameof(Releases))]
+    public async Task The_logs_in_MariaDB_go_on(string release)
+    {
+        Skip.If(MariaDbServer.SkipReason is not null, MariaDbServer.SkipReason);
+        await using var scope = new TestScope();
+        var server = scope.AddServer(await MariaDbServer.StartAsync());
+        var databases = await SampleServer.LoadMariaDbAsync(server, release);
+
+        await GoOnAsync(
+            ["--allow-shared-server", .. databases.SelectMany(database => new[] { "--direct", database })],
+            (slot, key) => server.QueryAsync(
+                $"SELECT COUNT(*) FROM caspaxos_change WHERE register_key = '{key}'", $"mariadb{slot}"));
+    }
+
+    private static async Task GoOnAsync(string[] direct, Func<int, string, Task<object?>> countEntries)
+    {
+        var shown = await CliProcess.RunAsync(["cluster", "change-log", .. direct]);
+        (await CliProcess.RunAsync(["put", "today", "yes", .. direct])).Ends(0);
+
+        Assert.Matches("^(Replica . at .*: on\n){3}$", shown.Ends(0).Text);
+        foreach (var key in (string[])["logged", "today"])
+        {
+            // A command ends when a quorum has its write.
+            var counts = await Task.WhenAll(Sample.Slots.Select(slot => countEntries(slot, key)));
+            Assert.InRange(counts.Count(count => count is > 0L), 2, 3);
+        }
+    }
+}
