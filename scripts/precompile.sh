@@ -77,11 +77,11 @@ compile() {
 }
 export -f compile replace
 
-# Mutants and examples need the C# compiler, and the SDK has a precompiled one. The tests of compatibility keep theirs,
-# which is the oldest that our generators accept.
+# Mutants and examples need the C# compiler, and the SDK has a precompiled one. The tests of the dependency check
+# keep theirs, which is the oldest that it accepts.
 roslyn=$(property MSBuildToolsPath)/Roslyn/bincore
 for folder in "${folders[@]}"; do
-    if [[ $folder == tests/* && $folder != *.Compatibility.Tests/* && -e $folder/Microsoft.CodeAnalysis.CSharp.dll ]]
+    if [[ $folder == tests/* && $folder != *.DependencyCheck.Tests/* && -e $folder/Microsoft.CodeAnalysis.CSharp.dll ]]
     then
         replace "$roslyn/Microsoft.CodeAnalysis.dll" "$folder/Microsoft.CodeAnalysis.dll"
         replace "$roslyn/Microsoft.CodeAnalysis.CSharp.dll" "$folder/Microsoft.CodeAnalysis.CSharp.dll"
@@ -90,7 +90,7 @@ done
 
 # Libraries that only one or two processes load gain less than it costs to compile them.
 find "${folders[@]}" -maxdepth 1 |
-    grep -iE '/(CasPaxos|Orleans|Npgsql|Grpc|Google|Microsoft\.(Data|Extensions)|System\.CommandLine)[^/]*\.dll$' |
+    grep -iE '/(CasPaxos|Orleans|Npgsql|Grpc|Google|Microsoft\.Extensions|System\.CommandLine)[^/]*\.dll$' |
     grep -vE '(Tests|Simulation|Redis|\.AI\.\w+|Orleans\.(DurableJobs|Journaling|Streaming|Transactions))\.dll$' |
     xargs -r cksum |
     while read -r sum size file; do
