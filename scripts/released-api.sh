@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Writes the API of a released commit to compatibility/released/COMMIT: for each library a small package that has only
-# its reference assembly. Package validation and the compatibility tests compare today's libraries with these.
+# its reference assembly. Package validation compares today's libraries with these.
 #
 #   scripts/released-api.sh COMMIT [CHECKOUT]
 #

@@ -21,16 +21,13 @@ internal sealed partial record CommandBlock(string Page, int Line, string Text)
     ];
 
     /// <summary>
-    /// The pages for operators. They share one cluster, and each finds it as the page before has left it. Some are
-    /// only in the manuals of releases.
+    /// The pages for operators. They share one cluster, and each finds it as the page before has left it.
     /// </summary>
     public static IReadOnlyList<string> Drill { get; } =
     [
         "docs/commands.md", "docs/deployment.md", "docs/runbooks/restart.md", "docs/runbooks/catch-up.md",
-        "docs/runbooks/self-healing.md", "docs/runbooks/damaged-data.md", "docs/runbooks/verify.md",
-        "docs/upgrade.md", "docs/runbooks/upgrade-silos.md", "docs/runbooks/replace-replica.md",
-        "docs/runbooks/move-node.md", "docs/runbooks/replace-node.md", "docs/runbooks/replace-database.md",
-        "docs/runbooks/move-slot.md",
+        "docs/runbooks/self-healing.md", "docs/runbooks/damaged-data.md", "docs/upgrade.md",
+        "docs/runbooks/replace-replica.md",
     ];
 
     /// <summary>

@@ -6,8 +6,8 @@ using Xunit.Abstractions;
 namespace CasPaxos.Docs.Tests;
 
 /// <summary>
-/// Runs every command block of every page, with the values of this machine. The pages of the releases run on today's
-/// build too, with the same results.
+/// Runs every command block of every page, with the values of this machine. The pages of the last release run on
+/// today's build too, with the same results.
 /// </summary>
 [Collection(OneAtATime)]
 [UnsupportedOSPlatform("windows")]

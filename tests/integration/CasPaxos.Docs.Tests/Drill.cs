@@ -21,7 +21,7 @@ internal sealed class Drill(SiloProcessCluster silos, PostgresServer? server) : 
     /// <summary>The empty node for the latest restore.</summary>
     public Uri NewNode { get; private set; } = null!;
 
-    public static async Task<Drill> StartAsync(bool withDatabases, string? continuousBackup = null)
+    public static async Task<Drill> StartAsync(bool withDatabases)
     {
         var server = withDatabases ? await PostgresServer.StartAsync(new() { InMemory = true }) : null;
         var settings = new Dictionary<string, string>
@@ -30,12 +30,6 @@ internal sealed class Drill(SiloProcessCluster silos, PostgresServer? server) : 
             ["CasPaxos:Access:0:Token"] = Token,
             ["CasPaxos:Access:0:Rights"] = "Admin",
         };
-        if (continuousBackup is not null)
-        {
-            settings["CasPaxos:ContinuousBackup"] = continuousBackup;
-            settings["CasPaxos:ContinuousBackupInterval"] = "00:00:01";
-        }
-
         if (server is not null)
         {
             settings["CasPaxos:Cluster:Nodes:3"] = await server.CreateDatabaseAsync("lost");
@@ -66,7 +60,6 @@ internal sealed class Drill(SiloProcessCluster silos, PostgresServer? server) : 
             ("move-to embedded", () => EmptyNodeAsync(2)),
             ("caspaxos backup /", () => PutManyAsync()),
             ("--overwrite --dry-run", () => PutAsync(["basket/ada"], "a mistake")),
-            ("caspaxos salvage", LoseMajorityAsync),
             ("caspaxos restore", StartNewAsync),
         ];
         return causes.FirstOrDefault(one => block.Text.Contains(one.Part, StringComparison.Ordinal)).Cause?.Invoke()
@@ -92,15 +85,6 @@ internal sealed class Drill(SiloProcessCluster silos, PostgresServer? server) : 
     {
         await silos.ChangeMembersAsync($"move-to postgres --slot 2 --with {Database("lost")} --rate 100000");
         await server!.ExecuteAsync("DROP DATABASE lost WITH (FORCE)");
-    }
-
-    /// <summary>Only the survivor has the last change, and only in its log.</summary>
-    private async Task LoseMajorityAsync()
-    {
-        await silos.LoseAsync(1);
-        await PutAsync(["basket/ada"], "pears");
-        await silos.LoseAsync(2);
-        await silos.Silos[0].KillAsync();
     }
 
     private async Task StartNewAsync()

@@ -5,7 +5,7 @@ using CasPaxos.Testing;
 
 namespace CasPaxos.Docs.Tests;
 
-/// <summary>The pages of this checkout, or those that scripts/released-manual.sh has saved of a release.</summary>
+/// <summary>The pages of this checkout, or those that scripts/released-manual.sh has saved of the last release.</summary>
 /// <param name="Name">The commit of the release, or <c>today</c>.</param>
 /// <param name="Texts">The text of each page, by its path in the checkout.</param>
 internal sealed partial record Manual(string Name, IReadOnlyDictionary<string, string> Texts)
@@ -16,11 +16,11 @@ internal sealed partial record Manual(string Name, IReadOnlyDictionary<string, s
         .Concat(References.Product.Packages.Select(package => $"src/{package}/README.md"))
         .ToDictionary(page => page, page => File.ReadAllText(Checkout.PathOf(page))));
 
-    public static IReadOnlyList<Manual> Released { get; } =
-        [.. Directory.GetFiles(Checkout.PathOf("compatibility", "manuals")).Order(StringComparer.Ordinal).Select(Read)];
+    public static Manual Released { get; } =
+        Read(Directory.GetFiles(Checkout.PathOf("compatibility", "manuals")).Single());
 
     /// <summary>Today's manual comes first.</summary>
-    public static IReadOnlyList<Manual> All { get; } = [Today, .. Released];
+    public static IReadOnlyList<Manual> All { get; } = [Today, Released];
 
     /// <summary>
     /// Leaves out the readmes of packages and deployments, which need feeds and other machines, and the page on
@@ -57,7 +57,7 @@ internal sealed partial record Manual(string Name, IReadOnlyDictionary<string, s
     /// </summary>
     public IEnumerable<CommandBlock> BlocksFrom(string page)
     {
-        var withTls = CommandBlock.TlsDrill.All(Texts.ContainsKey) ? CommandBlock.TlsDrill : [];
+        var withTls = CommandBlock.TlsDrill;
         if (withTls.Contains(page))
         {
             return page == withTls[0] ? withTls.SelectMany(BlocksOf) : [];

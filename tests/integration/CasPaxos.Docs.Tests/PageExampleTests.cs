@@ -16,6 +16,14 @@ public sealed class PageExampleTests
         Assert.Equal([], Manual.Today.ExamplesOf(page).Where(Manual.IsProgram).SelectMany(ExampleCompiler.Errors));
 
     [Fact]
+    public void Every_program_of_the_last_release_compiles_with_the_examples_that_continue_it() => Assert.Equal(
+        [],
+        from program in Manual.Released.Programs.Concat(Manual.Released.ContinuedPrograms).ExceptBy(
+            Manual.Today.Programs.Concat(Manual.Today.ContinuedPrograms).Select(one => one.Text), one => one.Text)
+        from error in ExampleCompiler.Errors(program.Text)
+        select $"{program.Name}: {error}");
+
+    [Fact]
     public void Every_page_on_an_API_begins_with_a_program()
     {
         var part = Manual.Today.Texts["docs/README.md"].Split("\n## ").Single(text => text.Split('\n')[0] is "Build");

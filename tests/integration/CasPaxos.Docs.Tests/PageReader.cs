@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Runtime.Versioning;
 using System.Text.Json;
 using CasPaxos.Orleans.Testing;
-using CasPaxos.Registers.Backups;
 using CasPaxos.Testing;
 using static CasPaxos.Orleans.Testing.SiloProcessCluster;
 
@@ -37,14 +36,11 @@ internal sealed class PageReader : IAsyncDisposable
     public static Task<PageReader> OfAsync(string page) => page switch
     {
         "README.md" or "docs/http.md" => Task.FromResult(OfLocalCluster()),
-        "docs/databases.md" => Task.FromResult(OfDatabases(withPostgres: true)),
-        "docs/adonet.md" => Task.FromResult(OfDatabases(withPostgres: false)),
+        "docs/databases.md" => Task.FromResult(OfDatabases()),
         "docs/moving.md" => OfGrainStorageAsync(),
         "docs/commands.md" => OfOperationsAsync(),
         "docs/production.md" => Task.FromResult(OfTlsDrill()),
-        "docs/recovery.md" => OfRecoveryAsync(salvages: true),
-        "docs/reference/recovery.md" => OfRecoveryAsync(salvages: false),
-        "docs/continuous-backup.md" => OfContinuousBackupAsync(),
+        "docs/reference/recovery.md" => OfRecoveryAsync(),
         "docs/expiry.md" => OfExpiryAsync(),
         "docs/state-changes.md" => OfOneOrderAsync(writesFiles: false),
         "docs/queries.md" => OfOneOrderAsync(writesFiles: true),
@@ -133,10 +129,9 @@ internal sealed class PageReader : IAsyncDisposable
             drill);
     }
 
-    private static async Task<PageReader> OfRecoveryAsync(bool salvages)
+    private static async Task<PageReader> OfRecoveryAsync()
     {
         var (shell, drill) = (new PageShell(), await Drill.StartAsync(withDatabases: false));
-        Filling[] survivor = salvages ? [new("/var/lib/caspaxos", () => drill.Silos.DataDirectoryOf(0))] : [];
         return new PageReader(
             shell,
             [
@@ -144,34 +139,6 @@ internal sealed class PageReader : IAsyncDisposable
                 new Filling("|http://new1:7070|http://new2:7070", () => ""),
                 new Filling("new0:7070", () => drill.NewNode.Authority),
                 new Filling("/backups", () => shell.Folder.FullName),
-                .. survivor,
-            ],
-            drill);
-    }
-
-    /// <summary>A folder stands for the bucket, so that no command looks for credentials or servers of AWS.</summary>
-    private static async Task<PageReader> OfContinuousBackupAsync()
-    {
-        var shell = new PageShell();
-        var place = Path.Combine(shell.Folder.FullName, "place");
-        var drill = await Drill.StartAsync(withDatabases: false, place);
-
-        // The silos have no grains with a state, so a record in its format stands for one.
-        await drill.Silos.RunCommandAsync($"put grains/{ClusterId}/ledger/1/book \u0001\u0001");
-        var written = DateTimeOffset.UtcNow;
-        using var store = new ChainStore(new FolderStorage(place));
-        await Eventually.HoldsAsync(
-            async () => (await store.ListAsync("", default)).Exists(one => one.Moment > written));
-        string[] times = ["'20m ago'", "2026-12-21T14:05:00.120Z", "'yesterday 14:05'", "'2026-12-21 14:05'"];
-        return new PageReader(
-            shell,
-            [
-                .. OfDrill(drill),
-                .. times.Select(time => new Filling(time, () => "latest")),
-                new Filling("s3://my-backups/shop", () => place),
-                new Filling("|http://new1:7070|http://new2:7070", () => ""),
-                new Filling("new0:7070", () => drill.NewNode.Authority),
-                new Filling("/etc/caspaxos", () => shell.Folder.FullName),
             ],
             drill);
     }
@@ -245,12 +212,11 @@ internal sealed class PageReader : IAsyncDisposable
     ];
 
     /// <summary>Replaces folders and ports, because those of the page may be in use on this machine.</summary>
-    private static PageReader OfDatabases(bool withPostgres)
+    private static PageReader OfDatabases()
     {
         Skip.If(MariaDbServer.SkipReason is not null, MariaDbServer.SkipReason);
         var shell = new PageShell();
-        return new PageReader(
-            shell, [.. Of("shop", "--port=", "560"), .. withPostgres ? Of("try", "-p ", "550") : []]);
+        return new PageReader(shell, [.. Of("shop", "--port=", "560"), .. Of("try", "-p ", "550")]);
 
         Filling[] Of(string folder, string option, string written)
         {

@@ -64,9 +64,8 @@ internal sealed partial class ProgramRunner : IDisposable
     /// <param name="until">
     /// For a program that does not end by itself: a text that it prints or logs. It is then asked to stop.
     /// </param>
-    /// <param name="kill">True to kill it at that text instead.</param>
     /// <param name="arguments">The arguments of the program.</param>
-    public async Task<ProgramRun> RunAsync(string? until = null, bool kill = false, string[]? arguments = null)
+    public async Task<ProgramRun> RunAsync(string? until = null, string[]? arguments = null)
     {
         var (printed, log) = (PathOf("printed.txt"), PathOf("log.txt"));
         await File.WriteAllTextAsync(printed, "");
@@ -84,7 +83,7 @@ internal sealed partial class ProgramRunner : IDisposable
             if (until is not null)
             {
                 await Eventually.ReachedAsync(ReadAsync, text => process.Id is null || text.Contains(until));
-                await (kill ? process.KillAsync() : process.Id is null ? Task.CompletedTask : process.StopAsync());
+                await (process.Id is null ? Task.CompletedTask : process.StopAsync());
             }
 
             return new(await process.WaitForExitAsync(), await File.ReadAllTextAsync(printed), process.ReadLog());

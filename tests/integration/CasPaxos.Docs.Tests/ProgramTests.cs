@@ -1,10 +1,12 @@
 using System.Runtime.Versioning;
 using System.Text.RegularExpressions;
-using CasPaxos.Testing;
 
 namespace CasPaxos.Docs.Tests;
 
-/// <summary>Starts every whole program of the manual and of the packages' readmes twice, on the same data.</summary>
+/// <summary>
+/// Starts every whole program of the manual and of the packages' readmes twice, on the same data. Those of the last
+/// release run too, unless today's pages have them word for word.
+/// </summary>
 [Collection(CommandTests.OneAtATime)]
 [UnsupportedOSPlatform("windows")]
 public sealed partial class ProgramTests(ProgramDatabases databases) : IClassFixture<ProgramDatabases>
@@ -46,15 +48,13 @@ public sealed partial class ProgramTests(ProgramDatabases databases) : IClassFix
         ["\"promised\""] = ("promised", "promised"),
     };
 
-    /// <summary>By their page, and their number among its programs.</summary>
-    private static readonly Dictionary<string, string> Programs = CommandBlock.Pages
-        .Concat(Directory.GetDirectories(Checkout.PathOf("src"))
-            .Select(one => $"src/{Path.GetFileName(one)}/README.md"))
-        .SelectMany(page => ExamplesOf(page).Where(example => Using().IsMatch(example))
-            .Select((text, index) => (Name: $"{page} {index + 1}", Text: text)))
+    /// <summary>By their page, their number among its programs, and the commit if they are of the release.</summary>
+    private static readonly Dictionary<string, string> Programs = Manual.Today.Programs
+        .Concat(Manual.Released.Programs.Select(one => one with { Name = $"{one.Name} of {Manual.Released.Name}" }))
         .DistinctBy(program => program.Text).ToDictionary(program => program.Name, program => program.Text);
 
-    public static TheoryData<string> Others => [.. Programs.Keys.Except([View, NotRun])];
+    public static TheoryData<string> Others =>
+        [.. Programs.Keys.Where(name => name != View && !name.StartsWith(NotRun, StringComparison.Ordinal))];
 
     [Fact]
     public Task The_program_of_a_view_prints_its_sum_at_both_starts() => RunTwiceAsync(Programs[View]);
@@ -115,7 +115,7 @@ public sealed partial class ProgramTests(ProgramDatabases databases) : IClassFix
     [Trait("Category", "Slow")]
     public async Task The_example_of_a_projection_gets_a_row_for_each_deposit()
     {
-        var parts = ExamplesOf("docs/queries.md").FindAll(example => example.Contains("ReportDb"));
+        var parts = Manual.Today.ExamplesOf("docs/queries.md").FindAll(example => example.Contains("ReportDb"));
         var database = (await databases.CreateAsync())[0];
         using var program = new ProgramRunner("using CasPaxos.Orleans; using Microsoft.EntityFrameworkCore;\n"
             + Programs["docs/event-sourcing.md 1"]
@@ -143,9 +143,6 @@ public sealed partial class ProgramTests(ProgramDatabases databases) : IClassFix
         Require($"20\n{Row.Replace('#', '1')}\n{Row.Replace('#', '2')}", await program.RunAsync());
     }
 
-    private static List<string> ExamplesOf(string page) =>
-        [.. Example().Matches(File.ReadAllText(Checkout.PathOf(page))).Select(match => match.Groups["code"].Value)];
-
     private static void Require(string expected, ProgramRun run, bool mayPrintMore = false)
     {
         var pattern = Regex.Escape(expected).Replace("…", ".*");
@@ -171,12 +168,6 @@ public sealed partial class ProgramTests(ProgramDatabases databases) : IClassFix
             Require(expected, await running, mayPrintMore: isEndless && expected is not "");
         }
     }
-
-    [GeneratedRegex(@"```csharp\n(?<code>.*?)```", RegexOptions.Singleline)]
-    private static partial Regex Example();
-
-    [GeneratedRegex(@"\A(#pragma .*\n+)*using [\w.]+;")]
-    private static partial Regex Using();
 
     [GeneratedRegex(@"\.(Run|RunAsync|WaitForShutdownAsync)\(\)|\.FollowAsync\(")]
     private static partial Regex Endless();

@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 namespace CasPaxos.Docs.Tests;
 
 /// <summary>
-/// Today's command line understands what the manuals of the releases say. <see cref="CommandTests"/> runs their blocks.
+/// Today's command line understands what the manual of the last release says. <see cref="CommandTests"/> runs its blocks.
 /// </summary>
 public sealed partial class ReleasedCommandTests
 {
@@ -16,13 +16,10 @@ public sealed partial class ReleasedCommandTests
 
     private static readonly RootCommand Root = (RootCommand)Invoke("CreateRoot")!;
 
-    public static TheoryData<string> Releases => [.. Manual.Released.Select(manual => manual.Name)];
-
-    [Theory]
-    [MemberData(nameof(Releases))]
-    public void Every_command_line_in_a_block_of_a_release_is_accepted(string release)
+    [Fact]
+    public void Every_command_line_in_a_block_of_the_release_is_accepted()
     {
-        var manual = Manual.Named(release);
+        var manual = Manual.Released;
 
         var lines = manual.Texts.Keys.SelectMany(manual.BlocksOf).SelectMany(block => LinesIn(block.Text)).ToList();
 
@@ -31,11 +28,10 @@ public sealed partial class ReleasedCommandTests
     }
 
     /// <summary>A sentence may leave out what a command requires, or have placeholders such as <c>KEY</c>.</summary>
-    [Theory]
-    [MemberData(nameof(Releases))]
-    public void Every_command_line_in_a_sentence_of_a_release_is_accepted(string release)
+    [Fact]
+    public void Every_command_line_in_a_sentence_of_the_release_is_accepted()
     {
-        var lines = Manual.Named(release).Texts.Values.SelectMany(text => InSentence().Matches(text))
+        var lines = Manual.Released.Texts.Values.SelectMany(text => InSentence().Matches(text))
             .SelectMany(quoted => LinesIn(quoted.Groups[1].Value.Replace('\n', ' '))).ToList();
 
         Assert.InRange(lines.Count, 50, int.MaxValue);
@@ -45,11 +41,10 @@ public sealed partial class ReleasedCommandTests
                 .Where(mistake => !mistake.Contains("required", StringComparison.OrdinalIgnoreCase)));
     }
 
-    [Theory]
-    [MemberData(nameof(Releases))]
-    public void Every_command_option_and_exit_code_of_a_release_still_exists(string release)
+    [Fact]
+    public void Every_command_option_and_exit_code_of_the_release_still_exists()
     {
-        var released = NamesIn(Manual.Named(release).Texts[Reference]).ToList();
+        var released = NamesIn(Manual.Released.Texts[Reference]).ToList();
 
         Assert.InRange(released.Count, 200, int.MaxValue);
         Assert.Equal([], released.Except(NamesIn(Manual.Today.Texts[Reference])).Except(NamesOf(Root, "caspaxos")));

@@ -96,9 +96,7 @@ public sealed partial class TutorialTests(ITestOutputHelper output)
     private static string Logs(string shop) =>
         Directory.Exists(shop) ? string.Join('\n', Directory.GetFiles(shop, "*.log").Select(File.ReadAllText)) : "";
 
-    /// <summary>An older tutorial names the output folder of its own template, but gets today's template.</summary>
-    private string Fill(string text) => _ports.Aggregate(
-        text.Replace("/net10.0/", "/net11.0/"), (filled, port) => filled.Replace(port.Key, port.Value));
+    private string Fill(string text) => _ports.Aggregate(text, (filled, port) => filled.Replace(port.Key, port.Value));
 
     [GeneratedRegex(@"```csharp\n(?<code>// (?<name>\S+\.cs)\n.*?)```", RegexOptions.Singleline)]
     private static partial Regex SourceFile();

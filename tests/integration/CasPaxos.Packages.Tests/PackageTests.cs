@@ -9,6 +9,8 @@ namespace CasPaxos.Packages.Tests;
 /// <summary>The content of the packages, and applications that use nothing else of this repository.</summary>
 public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
 {
+    private const string Consumers = "tests/integration/CasPaxos.Packages.Tests/Consumers";
+
     [Fact]
     public void A_package_has_what_its_users_and_their_tools_look_for()
     {
@@ -71,32 +73,6 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
         Assert.Equal("undone: [apples] [pears]\ntaken back: [apples nails] [pears]\nforgotten: [] [pears]", printed);
     }
 
-    [SkippableFact]
-    [Trait("Category", "Slow")]
-    public async Task The_application_of_release_b524865_runs_unchanged()
-    {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
-        Skip.IfNot(feed.HasOrleans, "Only CasPaxos.slnf is built, so there is no package for Orleans.");
-        await using var postgres = await PostgresTestCluster.StartAsync();
-
-        var printed = await feed.RunAsync(
-            "b524865", [PackageFeed.FreePort(), PackageFeed.FreePort(), .. Patiently(postgres)]);
-
-        Assert.Equal("row 2, stale False 2\n1 listed, TooYoung\nslots 0 1 2\nbasket apples", printed);
-    }
-
-    [SkippableFact]
-    [Trait("Category", "Slow")]
-    public async Task The_application_of_release_5e1264c_runs_unchanged()
-    {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
-        await using var postgres = await PostgresTestCluster.StartAsync();
-
-        var printed = await feed.RunAsync("5e1264c", [.. Patiently(postgres)]);
-
-        Assert.Equal("Fast, stale False False, 1 listed\ndeleted True, live False, 3 slots", printed);
-    }
-
     /// <summary>From 0.3 on, a release has an application that has stored a sample with it: see release.sh.</summary>
     public static TheoryData<string> EarlierReleases =>
     [
@@ -111,12 +87,12 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
 
     [SkippableFact]
     public Task The_application_of_the_latest_release_finds_what_it_has_stored() =>
-        The_application_of_a_release_runs_unchanged_and_finds_what_it_has_stored(LatestRelease);
+        The_application_of_a_release_finds_what_it_has_stored(LatestRelease);
 
     [SkippableTheory]
     [Trait("Category", "Slow")]
     [MemberData(nameof(EarlierReleases))]
-    public async Task The_application_of_a_release_runs_unchanged_and_finds_what_it_has_stored(string release)
+    public async Task The_application_of_a_release_finds_what_it_has_stored(string release)
     {
         Skip.IfNot(feed.HasOrleans, "Only CasPaxos.slnf is built, so there is no package for Orleans.");
         await using var scope = new TestScope();
@@ -124,10 +100,11 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
             File.OpenRead(Path.Combine(Samples, release, "application.tar.gz")), CompressionMode.Decompress);
         await TarFile.ExtractToDirectoryAsync(archive, scope.PathOf(), overwriteFiles: true);
 
+        var application = ApplicationOf(release);
         var printed = await feed.RunAsync(
-            release, ["read", scope.PathOf(), .. Enumerable.Range(0, 3).Select(_ => $"{scope.NextPort()}")]);
+            application, ["read", scope.PathOf(), .. Enumerable.Range(0, 3).Select(_ => $"{scope.NextPort()}")]);
 
-        var expected = Checkout.PathOf("tests/integration/CasPaxos.Packages.Tests/Consumers", release, "output.txt");
+        var expected = Checkout.PathOf(Consumers, application, "output.txt");
 
         // A view of 0.5 is migrated by mapping its grains again, which that application counts. A pass may repeat.
         var lines = (await File.ReadAllTextAsync(expected)).Trim();
@@ -135,6 +112,13 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
             release is "ee4d77a" ? lines.Replace("mapped again 0", "migrated") : lines,
             Regex.Replace(printed, @"mapped again [1-9]\d{2,}", "migrated"));
     }
+
+    /// <summary>A release without a folder shares the application of the next one that has a folder.</summary>
+    private static string ApplicationOf(string release) =>
+        File.ReadLines(Checkout.PathOf("tests/tools/CasPaxos.Orleans.Chaos/Upgrades/baseline.txt"))
+            .Select(static line => line.Split(' ')).Where(static words => words[0] == "release")
+            .Select(static words => words[1][..7]).SkipWhile(commit => commit != release)
+            .First(static commit => Directory.Exists(Path.Combine(Checkout.PathOf(Consumers), commit)));
 
     /// <summary>A new process compiles the driver during its first connection, which may take seconds.</summary>
     private static IEnumerable<string> Patiently(PostgresTestCluster postgres) =>

@@ -86,7 +86,7 @@ public sealed class VersionTests : IDisposable
             quietly() { "$@" >output 2>&1 || { cat output && exit 1; }; }
             mkdir feed
             for name in CasPaxos CasPaxos.Registers; do
-                cp "$released/5e1264c/$name.nupkg" "feed/$name.0.1.0.nupkg"
+                cp "$released"/*/"$name.nupkg" "feed/$name.0.1.0.nupkg"
             done
             quietly dotnet new console -o Shop --no-restore
             echo 'Console.WriteLine(typeof(CasPaxos.Ballot).Assembly.GetName().Version);' >Shop/Program.cs

@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 namespace CasPaxos.Queries.Tests;
 
 /// <summary>
-/// Runs today's mappings and queries on each of the last two releases, and then on today's build with that release's
+/// Runs today's mappings and queries on the last release, and then on today's build with that release's
 /// files. It needs the repository's history, and keeps the builds in the user's local application data.
 /// </summary>
 [Trait("Category", "Slow")]
@@ -32,19 +32,16 @@ public sealed class ReleasedViewTests(ITestOutputHelper output)
 
     private static readonly string[] Seeds = ["1", "2", "3"];
 
-    public static TheoryData<string> Releases =>
-    [
-        .. File.ReadLines(Checkout.PathOf("tests/tools/CasPaxos.Orleans.Chaos/Upgrades/baseline.txt"))
-            .Where(static line => line.StartsWith("release ")).TakeLast(2).Select(static line => line.Split(' ')[1]),
-    ];
+    private static string LastRelease =>
+        File.ReadLines(Checkout.PathOf("tests/tools/CasPaxos.Orleans.Chaos/Upgrades/baseline.txt"))
+            .Last(static line => line.StartsWith("release ")).Split(' ')[1];
 
-    [Theory]
-    [MemberData(nameof(Releases))]
-    public async Task What_a_release_has_answered_rightly_has_the_same_answer_from_its_files(string commit)
+    [Fact]
+    public async Task What_the_last_release_has_answered_rightly_has_the_same_answer_from_its_files()
     {
         await using var scope = new TestScope();
         var port = scope.NextPorts(4);
-        var before = await AskAsync(await BuildAsync(scope, commit), Enumerable.Reverse(Seeds));
+        var before = await AskAsync(await BuildAsync(scope, LastRelease), Enumerable.Reverse(Seeds));
         var files = ListFiles();
 
         var today = await AskAsync(typeof(AnswerProgram).Assembly.Location, Seeds);

@@ -124,7 +124,7 @@ internal static class ConfigurationReference
     private static IEnumerable<(string, Type, string)> FindUnlisted() =>
         from type in Product.Assemblies.SelectMany(assembly => assembly.GetExportedTypes())
         where type.IsClass && NameOf(type).EndsWith("Options", StringComparison.Ordinal)
-        where !type.IsDefined(typeof(ObsoleteAttribute)) && !Sections.Any(section => section.Options == type)
+        where !Sections.Any(section => section.Options == type)
         orderby type.Name
         select (NameOf(type), type, "{summary}");
 

@@ -1,5 +1,4 @@
-// An application of a release. Never change it: it shows that such applications still compile and run, and that they
-// find what they stored with that release.
+// The application that has stored the sample of its release. It must find all of that with today's packages.
 // Arguments: "write" or "read", a node's data directory, and three free ports.
 #pragma warning disable ORLEANSEXP005 // Orleans marks its journaling as experimental.
 
