@@ -61,7 +61,6 @@ internal sealed class CommandContext(
         {
             ConnectionSettings.Direct direct => await DirectService.OpenAsync(direct, Token),
             ConnectionSettings.Silos silos => await SiloService.ConnectAsync(silos, Token),
-            _ => throw new System.Diagnostics.UnreachableException(),
         };
         if (parsed.GetValue(GlobalOptions.Verbose))
         {

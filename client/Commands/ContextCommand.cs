@@ -39,7 +39,6 @@ internal static class ContextCommand
             ConnectionSettings.Direct direct => [.. direct.Databases],
             ConnectionSettings.Silos { Clustering: { } table } => [table],
             ConnectionSettings.Silos other => other.Databases,
-            _ => throw new System.Diagnostics.UnreachableException(),
         };
         var nodes = (settings is ConnectionSettings.Direct { Nodes: var slots } ? slots : silos?.Nodes)?.Addresses
             .Select(node => node.GetLeftPart(UriPartial.Authority)).ToList() ?? [];

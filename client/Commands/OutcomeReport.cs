@@ -92,7 +92,6 @@ internal sealed class OutcomeReport(CommandContext context, string command, Regi
             $"Unknown: operation {unknown.Id} may be applied to register '{key}' or not. {unknown.Reason}\n" +
             $"To find out, run this command. It never applies the operation twice (since {unknown.RetryPosition}):",
         Outcome.Faulted faulted => $"Failed, nothing was changed: {CommandRunner.Sentence(faulted.Exception)}",
-        _ => throw new System.Diagnostics.UnreachableException(),
     };
 
     private string Refusal(Outcome.Refused refused)

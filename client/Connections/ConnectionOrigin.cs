@@ -3,12 +3,8 @@ using CasPaxos.Grpc.Development;
 namespace CasPaxos.Client;
 
 /// <summary>Explains why the client uses this cluster. Closed.</summary>
-internal abstract record ConnectionOrigin
+internal closed record ConnectionOrigin
 {
-    private ConnectionOrigin()
-    {
-    }
-
     /// <summary>The kind of origin, for programs.</summary>
     public abstract string Name { get; }
 

@@ -8,7 +8,7 @@ namespace CasPaxos.Client;
 /// <summary>The connection to the registers. Closed.</summary>
 /// <param name="Origin">Why this cluster is used.</param>
 /// <param name="Timeout">Longest wait for an answer.</param>
-internal abstract record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Timeout)
+internal closed record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Timeout)
 {
     /// <summary>The waits while a connection is made.</summary>
     public ConnectPatience Patience { get; init; } = ConnectPatience.Of(Timeout);

@@ -152,7 +152,7 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
         }
         catch (AcceptorUnavailableException failure)
         {
-            return new SlotStatus(failure.Message) { Slot = _identity.Slot };
+            return new SlotStatus(failure.Message);
         }
     }
 
@@ -272,7 +272,6 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
         var (_, configuration, floors) = (await _guard.Watch(session).ReadAsync([])).Head.State.Store;
         return new(Problem: null, configuration?.Epoch, floors.Ballot, floors.Version, server.RowsEstimate)
         {
-            Slot = _identity.Slot,
             Caveat = server.Caveat,
         };
     }

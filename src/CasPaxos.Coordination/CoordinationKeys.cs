@@ -6,7 +6,7 @@ using CasPaxos.Registers;
 namespace CasPaxos.Coordination;
 
 /// <summary>The registers that hold sessions, locks and countdowns. Access rules name these prefixes.</summary>
-public static class CoordinationKeys
+internal static class CoordinationKeys
 {
     /// <summary>Sessions, by their ids.</summary>
     public const string Sessions = SessionKeys.Prefix;

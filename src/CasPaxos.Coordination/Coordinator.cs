@@ -112,7 +112,7 @@ public sealed class Coordinator : IRegisterLock, IAsyncDisposable, IDisposable
     /// Returns the holders of a lock, and then its waiters. Some of them may have died recently. Further waiters of a
     /// process wait in that process, and are not listed.
     /// </summary>
-    public async Task<IReadOnlyList<LockEntry>> ReadLockAsync(
+    internal async Task<IReadOnlyList<LockEntry>> ReadLockAsync(
         string name, CancellationToken cancellationToken = default) =>
         LockQueue.Read(await Hub.Process.ReadAsync(CoordinationKeys.OfLock(name), cancellationToken));
 
@@ -121,7 +121,7 @@ public sealed class Coordinator : IRegisterLock, IAsyncDisposable, IDisposable
     /// fencing tokens keep them apart from the next holder.
     /// </summary>
     /// <returns>The former holders.</returns>
-    public async Task<IReadOnlyList<LockEntry>> ForceReleaseAsync(
+    internal async Task<IReadOnlyList<LockEntry>> ForceReleaseAsync(
         string name, CancellationToken cancellationToken = default)
     {
         var entries = await ReadLockAsync(name, cancellationToken);
@@ -138,7 +138,7 @@ public sealed class Coordinator : IRegisterLock, IAsyncDisposable, IDisposable
     }
 
     /// <summary>Lists the sessions that have not ended.</summary>
-    public IAsyncEnumerable<SessionInfo> ListSessionsAsync(CancellationToken cancellationToken = default) =>
+    internal IAsyncEnumerable<SessionInfo> ListSessionsAsync(CancellationToken cancellationToken = default) =>
         from one in Observer.ListAsync(CoordinationKeys.Sessions, cancellationToken)
         let record = SessionRecord.TryRead(one.State)
         where record is not null
@@ -148,7 +148,7 @@ public sealed class Coordinator : IRegisterLock, IAsyncDisposable, IDisposable
 
     /// <summary>Does the same as <see cref="ForceReleaseAsync"/> for all locks of a session.</summary>
     /// <returns>False if there is no such session.</returns>
-    public async Task<bool> EndSessionAsync(string id, CancellationToken cancellationToken = default) =>
+    internal async Task<bool> EndSessionAsync(string id, CancellationToken cancellationToken = default) =>
         await Hub.Process.ExecuteOrThrowAsync(SessionRecord.KeyOf(id), new Change.Delete(null), cancellationToken)
             is (_, null);
 

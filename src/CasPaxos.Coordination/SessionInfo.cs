@@ -5,4 +5,4 @@ namespace CasPaxos.Coordination;
 /// <param name="Owner">See <see cref="CoordinationOptions.Owner"/>.</param>
 /// <param name="Duration">See <see cref="CoordinationOptions.SessionDuration"/>.</param>
 /// <param name="Heartbeat">Rises with each heartbeat.</param>
-public sealed record SessionInfo(string Id, string Owner, TimeSpan Duration, long Heartbeat);
+internal sealed record SessionInfo(string Id, string Owner, TimeSpan Duration, long Heartbeat);

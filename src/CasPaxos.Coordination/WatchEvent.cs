@@ -3,12 +3,8 @@ using CasPaxos.Registers.Maintenance;
 namespace CasPaxos.Coordination;
 
 /// <summary>What a watch delivers. Closed hierarchy.</summary>
-public abstract record WatchEvent
+public closed record WatchEvent
 {
-    private WatchEvent()
-    {
-    }
-
     /// <summary>A state that was chosen for a register, later than all that this watch has delivered for it.</summary>
     /// <param name="Key">The register.</param>
     /// <param name="State">Its value and ETag; absent after a deletion.</param>

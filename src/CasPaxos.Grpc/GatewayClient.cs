@@ -10,7 +10,7 @@ namespace CasPaxos.Grpc;
 /// allow nothing else. The answers name the current nodes, so the client follows changes of the members.
 /// Safe for concurrent use.
 /// </summary>
-public sealed class GatewayClient : IDisposable
+internal sealed class GatewayClient : IDisposable
 {
     private readonly PeerOptions _options;
     private readonly Lock _gate = new();

@@ -5,7 +5,7 @@ using CasPaxos.Logs.Formats;
 namespace CasPaxos.Logs;
 
 /// <summary>The registers that hold the roots of logs. Access rules name these keys.</summary>
-public static class LogKeys
+internal static class LogKeys
 {
     /// <summary>Begins the key of every log. Silos reserve it.</summary>
     public const string Prefix = "caspaxos/logs/";

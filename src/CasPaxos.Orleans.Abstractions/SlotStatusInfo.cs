@@ -1,4 +1,3 @@
-using System.Text.Json.Serialization;
 using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Orleans;
@@ -14,8 +13,7 @@ namespace CasPaxos.Orleans;
 /// <param name="RowsEstimate">Approximate number of its registers; null if not known.</param>
 /// <param name="Acceptors">Its acceptor grains, by stripe.</param>
 [GenerateSerializer, Immutable, Alias("caspaxos.SlotStatusInfo")]
-[method: JsonConstructor]
-public sealed partial record SlotStatusInfo(
+public sealed record SlotStatusInfo(
     [property: Id(0)] int Slot,
     [property: Id(1)] string? Problem,
     [property: Id(2)] long? Epoch,

@@ -11,7 +11,7 @@ namespace CasPaxos.Orleans.Direct;
 /// registers can store what a silo needs to start. Set exactly one of <see cref="ConnectionStrings"/>,
 /// <see cref="ConnectionNames"/> and <see cref="ServiceKeys"/>.
 /// </summary>
-public abstract partial class DirectRegisterOptions
+public abstract class DirectRegisterOptions
 {
     private TimeSpan? _timeout;
     private bool _isTimeoutRead;

@@ -5,7 +5,7 @@ namespace CasPaxos.Orleans;
 /// only one of two first writes succeeds. It runs before the storage is used and when the silo starts. Register it as a
 /// service.
 /// </summary>
-public interface ISlotStoreCheck
+internal interface ISlotStoreCheck
 {
     /// <summary>Checks one storage.</summary>
     /// <param name="storageName">The storage's name on the silo.</param>

@@ -10,4 +10,4 @@ namespace CasPaxos.Orleans;
 /// True if every read returns all writes that were confirmed before it began, and only writes that are on disk; see
 /// <see cref="CasPaxosSlotOptions.LinearizableReads"/>. Default false.
 /// </param>
-public sealed partial record SlotStoreFacts(string? Problem, string? Server, bool LinearizableReads = false);
+internal sealed record SlotStoreFacts(string? Problem, string? Server, bool LinearizableReads = false);

@@ -243,7 +243,6 @@ internal sealed class BatchStatement
         AcceptorRequest.Prepare or AcceptorRequest.Accept => Lane.Write,
         AcceptorRequest.Read => Lane.Read,
         AcceptorRequest.Erase => Lane.Erase,
-        _ => throw new System.Diagnostics.UnreachableException(),
     };
 
     private static byte[] BytesOf(ReadOnlyMemory<byte> value) =>

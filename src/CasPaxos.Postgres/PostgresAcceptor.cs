@@ -33,7 +33,7 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDiskAcceptor
     /// </param>
     /// <param name="options">Limits; null for the defaults.</param>
     /// <exception cref="ArgumentException">The connection string or an option is wrong.</exception>
-    public PostgresAcceptor(string connectionString, SlotIdentity identity, PostgresAcceptorOptions? options = null)
+    internal PostgresAcceptor(string connectionString, SlotIdentity identity, PostgresAcceptorOptions? options = null)
         : this(
             new SlotDatabase(connectionString ?? throw new ArgumentNullException(nameof(connectionString))),
             identity,
@@ -58,7 +58,7 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDiskAcceptor
     }
 
     /// <summary>The identity of this acceptor.</summary>
-    public SlotIdentity Identity { get; }
+    internal SlotIdentity Identity { get; }
 
     ISnapshotStore ISnapshotSource.Snapshots => _snapshots;
 
@@ -180,7 +180,7 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDiskAcceptor
             if (problem is not null)
             {
                 _connections.Renew(pool); // A reload has changed the settings. New connections are refused.
-                return new SlotStatus($"{_place} refuses to serve: {problem}") { Slot = Identity.Slot };
+                return new SlotStatus($"{_place} refuses to serve: {problem}");
             }
 
             problem = PostgresSlotVerifier.FindProblem(facts, Identity)
@@ -188,7 +188,6 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDiskAcceptor
             var (epoch, floors) = (facts?.Identity.Configuration?.Epoch, facts?.Floors);
             return new SlotStatus(problem, epoch, floors?.Ballot, floors?.Version, facts?.RowsEstimate)
             {
-                Slot = Identity.Slot,
                 Caveat = problem is null && await IsPatroniAsync(cancellationToken) ? ManagedServers.Patroni : null,
                 Warning = problem is null
                     ? _connections.WriteProbe.Warning ?? await _connections.Marks.FindWarningAsync()
@@ -197,7 +196,7 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDiskAcceptor
         }
         catch (AcceptorUnavailableException failure)
         {
-            return new SlotStatus(failure.Message) { Slot = Identity.Slot };
+            return new SlotStatus(failure.Message);
         }
     }
 

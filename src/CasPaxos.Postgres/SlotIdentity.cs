@@ -4,4 +4,4 @@ namespace CasPaxos.Postgres;
 /// <param name="ClusterId">The cluster.</param>
 /// <param name="Slot">The slot's number in the cluster's configuration.</param>
 /// <param name="Incarnation">The random id that the init has written into the database.</param>
-public sealed record SlotIdentity(Guid ClusterId, int Slot, Guid Incarnation);
+internal sealed record SlotIdentity(Guid ClusterId, int Slot, Guid Incarnation);

@@ -1,7 +1,7 @@
 namespace CasPaxos.Registers;
 
 /// <summary>The kinds of problems that <see cref="RegisterClient.Alarmed"/> reports.</summary>
-public enum AlarmKind
+internal enum AlarmKind
 {
     /// <summary>
     /// An acceptor holds a value that fails its checksum. The other acceptors outvote it, and the next change replaces

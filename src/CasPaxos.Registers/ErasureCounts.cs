@@ -10,5 +10,5 @@ namespace CasPaxos.Registers;
 /// Why an acceptor does not let this client erase: its login lacks a right. Null if no acceptor refused. The deleted
 /// registers then stay until a client that has the right erases them.
 /// </param>
-public readonly partial record struct ErasureCounts(
+public readonly record struct ErasureCounts(
     long Erased, long TooYoung, long Incomplete, long Promises = 0, long Repaired = 0, string? Denied = null);

@@ -5,7 +5,7 @@ namespace CasPaxos.Registers;
 /// service that has such a client. <see cref="RegisterOperations"/> has a method for each kind of operation. Safe for
 /// concurrent use.
 /// </summary>
-public partial interface IRegisterClient
+public interface IRegisterClient
 {
     /// <summary>The clock that measures timeouts.</summary>
     TimeProvider Time { get; }
@@ -42,8 +42,7 @@ public partial interface IRegisterClient
     /// of a page together. If an acceptor lags behind, it is repaired, which costs a commit.
     /// </remarks>
     /// <exception cref="ArgumentException">The query is outside its limits. Nothing is sent.</exception>
-    Task<RegisterPage> ListAsync(ListQuery query, CancellationToken cancellationToken = default) =>
-        ListByPrefixAsync(query, cancellationToken);
+    Task<RegisterPage> ListAsync(ListQuery query, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Makes the exception that typed registers throw for a failure, or for the refusal of a fence.

@@ -4,7 +4,7 @@ namespace CasPaxos.Registers;
 /// <param name="Kind">The kind of problem.</param>
 /// <param name="Key">The register where it was found.</param>
 /// <param name="Problem">Human-readable description.</param>
-public sealed record RegisterAlarm(AlarmKind Kind, RegisterKey Key, string Problem);
+internal sealed record RegisterAlarm(AlarmKind Kind, RegisterKey Key, string Problem);
 
 /// <summary>Counts problems with stored values, and reports them at a limited rate.</summary>
 internal sealed class Alarms(string hop, RegisterTelemetry telemetry, TimeProvider time)

@@ -20,7 +20,7 @@ namespace CasPaxos.Registers;
 /// <see cref="ArgumentException"/> before anything is sent. Cancelling throws <see cref="RegisterCanceledException"/>.
 /// It does not undo an accept in flight.
 /// </remarks>
-public sealed partial class RegisterClient : IRegisterClient, IHasParts, IHasEnvironment
+public sealed class RegisterClient : IRegisterClient, IHasParts, IHasEnvironment
 {
     /// <summary>
     /// The default time for which a tombstone is kept: 1 hour after the erasing process has first seen it (rule 12). If
@@ -111,7 +111,7 @@ public sealed partial class RegisterClient : IRegisterClient, IHasParts, IHasEnv
     /// Raised for problems that an operator should look at, at most once a minute for each kind. Handlers run in the
     /// middle of an operation, so they must be fast and must not throw.
     /// </summary>
-    public event Action<RegisterAlarm>? Alarmed
+    internal event Action<RegisterAlarm>? Alarmed
     {
         add => _hosts.Alarms.Raised += value;
         remove => _hosts.Alarms.Raised -= value;
@@ -192,7 +192,7 @@ public sealed partial class RegisterClient : IRegisterClient, IHasParts, IHasEnv
     /// </summary>
     /// <param name="key">The register.</param>
     /// <param name="cancellationToken">Stops the erasure. The next call repeats what was not finished.</param>
-    public async Task<ErasureResult> EraseAsync(RegisterKey key, CancellationToken cancellationToken = default)
+    internal async Task<ErasureResult> EraseAsync(RegisterKey key, CancellationToken cancellationToken = default)
     {
         SystemKeys.Refuse(key);
         return (await Sweeper.EraseOneAsync(key, tombstone: null, cancellationToken)).Result;
@@ -250,7 +250,7 @@ public sealed partial class RegisterClient : IRegisterClient, IHasParts, IHasEnv
     /// <summary>
     /// Counts of what the proposer of a register has done, for tests and tools; null if it is not remembered.
     /// </summary>
-    public ProposerStatistics? Statistics(RegisterKey key) =>
+    internal ProposerStatistics? Statistics(RegisterKey key) =>
         _hosts.Find(key)?.Statistics;
 
     private async Task<Outcome> ExecuteUntilAsync(

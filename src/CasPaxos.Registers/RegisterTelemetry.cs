@@ -34,7 +34,6 @@ internal sealed class RegisterTelemetry(HostMeter meter)
     private readonly HostInstrument<Gauge<long>> _epoch = meter.CreateGauge<long>(Telemetry.ConfigurationEpoch);
     private readonly HostInstrument<Counter<long>> _copy =
         meter.CreateCounter<long>(Telemetry.CopiedRegisters, "{register}");
-    private readonly HostInstrument<Counter<long>> _setback = FormerTelemetry.CreateSetbacks(meter);
 
     public static RegisterTelemetry Of(HostEnvironment host) =>
         host.GetOrCreate(static meter => new RegisterTelemetry(meter));
@@ -77,7 +76,6 @@ internal sealed class RegisterTelemetry(HostMeter meter)
         Add(_oneRoundTrip, after.OneRoundTrips - before.OneRoundTrips, phase: null);
         Add(_conflict, after.Conflicts - before.Conflicts, phase: null);
         Add(_failedAttempt, after.FailedAttempts - before.FailedAttempts, phase: null);
-        Add(_setback, after.FailedAttempts - before.FailedAttempts, phase: null);
     }
 
     public void AttemptsWaiting(int change, string hop) =>

@@ -8,7 +8,7 @@ namespace CasPaxos.Registers;
 /// The metrics and traces of registers: one meter and one activity source, both named <see cref="Name"/>. Units follow
 /// OpenTelemetry. No tag contains the key of a register, because there may be millions of keys.
 /// </summary>
-public static partial class Telemetry
+public static class Telemetry
 {
     /// <summary>The name of the <see cref="Meter"/> and of the <see cref="ActivitySource"/>.</summary>
     public const string Name = "CasPaxos";

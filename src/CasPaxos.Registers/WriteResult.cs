@@ -9,4 +9,4 @@ namespace CasPaxos.Registers;
 /// register since. If the change was applied, <paramref name="Current"/> is still the state that it made. If that state
 /// belongs to a creation that was deleted since, its ETag matches no state, so a change that expects it is refused.
 /// </param>
-public readonly partial record struct WriteResult<T>(bool Applied, RegisterState<T> Current, bool Recovered = false);
+public readonly record struct WriteResult<T>(bool Applied, RegisterState<T> Current, bool Recovered = false);

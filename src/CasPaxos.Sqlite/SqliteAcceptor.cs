@@ -17,7 +17,7 @@ namespace CasPaxos.Sqlite;
 /// transaction: it reads the rows, <see cref="PromiseMemory.Decide"/> decides, and it writes the rows. The acceptor
 /// answers after the commit; most prepares need none (rules 2 to 4). Safe for concurrent use.
 /// </summary>
-public sealed class SqliteAcceptor
+internal sealed class SqliteAcceptor
     : IAcceptor, ISnapshotSource, IJournalSource, IDiskAcceptor, IDisposable, IAsyncDisposable
 {
     private readonly SqliteAcceptorOptions _options;

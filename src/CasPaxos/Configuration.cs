@@ -46,7 +46,7 @@ public sealed class Configuration
     /// <param name="members">The store of each slot.</param>
     /// <param name="prepareQuorum">How many slots must promise; 1 to the number of slots.</param>
     /// <param name="acceptQuorum">How many slots must accept; 1 to the number of slots.</param>
-    public Configuration(
+    internal Configuration(
         Guid clusterId, long epoch, IEnumerable<Member> members, int prepareQuorum, int acceptQuorum)
         : this(clusterId, epoch, [.. members], floors: default)
     {
@@ -120,7 +120,7 @@ public sealed class Configuration
     /// <exception cref="ArgumentException">
     /// There is no such slot, the new one is already there, or the number of slots or the quorums are out of range.
     /// </exception>
-    public Configuration BeginChange(
+    internal Configuration BeginChange(
         Member? added = null, int? removed = null, int? prepareQuorum = null, int? acceptQuorum = null)
     {
         CheckStable();
@@ -156,11 +156,11 @@ public sealed class Configuration
     /// <summary>Ends a change: makes the stable configuration with the slots after it.</summary>
     /// <param name="floors">The greatest floors of the slots that have listed their registers for the change.</param>
     /// <exception cref="InvalidOperationException">The configuration is not joint.</exception>
-    public Configuration Finish(Floors floors) => EndChange(half: 1, Floors.Merge(floors));
+    internal Configuration Finish(Floors floors) => EndChange(half: 1, Floors.Merge(floors));
 
     /// <summary>Takes a change back: makes the stable configuration with the slots before it.</summary>
     /// <exception cref="InvalidOperationException">The configuration is not joint.</exception>
-    public Configuration Abort() => EndChange(half: 0, Floors);
+    internal Configuration Abort() => EndChange(half: 0, Floors);
 
     /// <summary>
     /// Gives a slot another address, after its store has moved with all its data. Slots and quorums stay, so this needs
@@ -170,7 +170,7 @@ public sealed class Configuration
     /// <param name="address">See <see cref="Member"/>.</param>
     /// <exception cref="InvalidOperationException">A change is under way.</exception>
     /// <exception cref="ArgumentException">There is no such slot, or the address is too long.</exception>
-    public Configuration Readdress(int slot, string address)
+    internal Configuration Readdress(int slot, string address)
     {
         CheckStable();
         CheckHas(slot);
@@ -184,7 +184,7 @@ public sealed class Configuration
     /// </summary>
     /// <param name="version">The new version floor. A lower one than the present floor has no effect.</param>
     /// <exception cref="InvalidOperationException">A change is under way.</exception>
-    public Configuration RaiseVersionFloor(long version)
+    internal Configuration RaiseVersionFloor(long version)
     {
         CheckStable();
         return Next(Members, Halves, Floors.Merge(new Floors(default, version)));
@@ -200,7 +200,7 @@ public sealed class Configuration
     /// By the number of each slot, the store that holds it. <c>default</c> for a number that no slot has. A slot keeps
     /// its number as long as it is in the cluster.
     /// </summary>
-    public ImmutableArray<Member> Members { get; }
+    internal ImmutableArray<Member> Members { get; }
 
     /// <summary>By the number of each slot, the incarnation of its store; empty for a number without slot.</summary>
     public ImmutableArray<Guid> Incarnations { get; }
@@ -209,19 +209,19 @@ public sealed class Configuration
     public int Slots => All.Count;
 
     /// <summary>All slots.</summary>
-    public SlotSet All { get; }
+    internal SlotSet All { get; }
 
     /// <summary>
     /// One half if the configuration is stable. Two while it is joint: the slots before the change, and those after it.
     /// In a cluster with several teams, these and all quorums are those of the first team.
     /// </summary>
-    public ImmutableArray<Half> Halves { get; }
+    internal ImmutableArray<Half> Halves { get; }
 
     /// <summary>
     /// What slots that have left the cluster had promised for registers that they erased. The slots that adopt the
     /// configuration take the floors over, and its proposers begin above the ballot (rule 18).
     /// </summary>
-    public Floors Floors { get; }
+    internal Floors Floors { get; }
 
     /// <summary>True while the slots or quorums of the cluster are being changed.</summary>
     public bool IsJoint => Halves.Length > 1 || Routes is { Joint.IsEmpty: false };
@@ -259,15 +259,15 @@ public sealed class Configuration
     /// During a change, they must be a read quorum of the old half, and so meet every old prepare quorum (rule M2).
     /// Otherwise a low ballot could reach a quorum of the new half, and an older but higher one would replace it.
     /// </remarks>
-    public bool IsPrepareQuorum(SlotSet slots) =>
+    internal bool IsPrepareQuorum(SlotSet slots) =>
         Suffices(slots, static half => half.PrepareQuorum)
         && (Halves.Length == 1 || Halves[0].IsReadQuorum(slots));
 
     /// <summary>Returns true if a value that these slots have accepted is chosen (paper §2.2, step 6).</summary>
-    public bool IsAcceptQuorum(SlotSet slots) => Suffices(slots, static half => half.AcceptQuorum);
+    internal bool IsAcceptQuorum(SlotSet slots) => Suffices(slots, static half => half.AcceptQuorum);
 
     /// <summary>Returns true if a read may answer without writing when these slots agree (rule 13).</summary>
-    public bool IsReadQuorum(SlotSet slots) => Suffices(slots, static half => half.ReadQuorum);
+    internal bool IsReadQuorum(SlotSet slots) => Suffices(slots, static half => half.ReadQuorum);
 
     /// <summary>Returns true if the other configuration is the same in every respect.</summary>
     public bool IsSameAs(Configuration other)

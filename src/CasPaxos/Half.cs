@@ -9,7 +9,7 @@ namespace CasPaxos;
 /// <param name="Slots">The slots of the half.</param>
 /// <param name="PrepareQuorum">How many of them must promise.</param>
 /// <param name="AcceptQuorum">How many of them must accept.</param>
-public sealed record Half(SlotSet Slots, int PrepareQuorum, int AcceptQuorum)
+internal sealed record Half(SlotSet Slots, int PrepareQuorum, int AcceptQuorum)
 {
     internal const int WeightMax = 9;
 

@@ -12,7 +12,7 @@ namespace CasPaxos;
 /// The epoch in which the store became a member; 0 for the first members. <see cref="Configuration.BeginChange"/> sets
 /// it.
 /// </param>
-public readonly record struct Member(Guid Incarnation, string? Address = null, long Since = 0)
+internal readonly record struct Member(Guid Incarnation, string? Address = null, long Since = 0)
 {
     /// <summary>The longest address, in characters.</summary>
     public const int AddressMax = 1000;

@@ -1,4 +1,3 @@
-using System.Text.Json.Serialization;
 using CasPaxos.Changes;
 
 namespace CasPaxos;
@@ -22,8 +21,7 @@ namespace CasPaxos;
 /// True if an earlier request was overtaken, and this one starts from the position that the register had then. During
 /// one call of such a distant caller, the register changes more often than the record's ids can show.
 /// </param>
-[method: JsonConstructor]
-public sealed partial record Operation(
+public sealed record Operation(
     OperationId Id,
     Change Change,
     Position? RetryPosition = null,

@@ -1,14 +1,8 @@
-using System.Text.Json.Serialization;
-
 namespace CasPaxos;
 
 /// <summary>The result of an operation: exactly what is known (rule 11). Closed hierarchy.</summary>
-public abstract partial record Outcome
+public closed record Outcome
 {
-    private Outcome()
-    {
-    }
-
     /// <summary>
     /// The operation took effect exactly once, and is durable at an accept quorum. For a read: a quorum agrees on the
     /// state.
@@ -30,7 +24,7 @@ public abstract partial record Outcome
     /// nothing; see <see cref="Refused"/>.
     /// </param>
     /// <param name="Created">True if the register did not exist before the operation, and existed after it.</param>
-    public sealed partial record Applied(
+    public sealed record Applied(
         ETag ETag, Snapshot Current, bool Recovered = false, bool Final = true, bool Created = false) : Outcome
     {
         /// <summary>
@@ -67,8 +61,7 @@ public abstract partial record Outcome
     /// <param name="Id">To learn the outcome, retry with this id and <paramref name="RetryPosition"/>.</param>
     /// <param name="RetryPosition">The position of the register before the first request of the operation.</param>
     /// <param name="Reason">Human-readable description.</param>
-    [method: JsonConstructor]
-    public sealed partial record Unknown(OperationId Id, Position RetryPosition, string Reason) : Outcome;
+    public sealed record Unknown(OperationId Id, Position RetryPosition, string Reason) : Outcome;
 
     /// <summary>No quorum could be reached in time. Nothing was accepted anywhere, and nothing will be.</summary>
     /// <param name="Reason">Human-readable description.</param>
@@ -79,7 +72,7 @@ public abstract partial record Outcome
     /// <param name="Unreadable">
     /// A slot holds a value that is damaged or was written by a newer version. Another attempt would fail too.
     /// </param>
-    public sealed partial record Unavailable(string Reason, bool Overtaken = false, bool Unreadable = false) : Outcome
+    public sealed record Unavailable(string Reason, bool Overtaken = false, bool Unreadable = false) : Outcome
     {
         /// <summary>True if an attempt was outbid by another proposer. Only this process knows it.</summary>
         internal bool WasOutbid { get; init; }

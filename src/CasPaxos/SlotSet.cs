@@ -4,7 +4,7 @@ namespace CasPaxos;
 
 /// <summary>A set of slots. Each slot counts once, however often it answers (rule 8).</summary>
 /// <param name="Bits">One bit for each of the slots 0 to 30; the lowest is slot 0.</param>
-public readonly record struct SlotSet(int Bits)
+internal readonly record struct SlotSet(int Bits)
 {
     /// <summary>Slots have numbers below this one.</summary>
     internal const int NumbersMax = 1024;

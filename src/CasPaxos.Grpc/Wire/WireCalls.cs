@@ -17,30 +17,22 @@ internal static class WireCalls
 
     public static Call ToWire(this AcceptorCall call)
     {
-        var message = new Call { Key = call.Key.ToWire() };
-        switch (call.Request)
+        var message = call.Request switch
         {
-            case AcceptorRequest.Prepare prepare:
-                message.Kind = Call.Types.Kind.Prepare;
-                message.Ballot = prepare.Ballot.ToWire();
-                break;
-            case AcceptorRequest.Accept accept:
-                message.Kind = Call.Types.Kind.Accept;
-                message.Ballot = accept.Ballot.ToWire();
-                message.Value = accept.Value.ToWire();
-                message.Next = accept.Next.ToWire();
-                break;
-            case AcceptorRequest.Read:
-                message.Kind = Call.Types.Kind.Read;
-                break;
-            case AcceptorRequest.Erase erase:
-                message.Kind = Call.Types.Kind.Erase;
-                message.Ballot = erase.Accepted.ToWire();
-                message.Version = erase.Version;
-                break;
-            default:
-                throw new UnreachableException();
-        }
+            AcceptorRequest.Prepare prepare =>
+                new Call { Kind = Call.Types.Kind.Prepare, Ballot = prepare.Ballot.ToWire() },
+            AcceptorRequest.Accept accept => new Call
+            {
+                Kind = Call.Types.Kind.Accept,
+                Ballot = accept.Ballot.ToWire(),
+                Value = accept.Value.ToWire(),
+                Next = accept.Next.ToWire(),
+            },
+            AcceptorRequest.Read => new Call { Kind = Call.Types.Kind.Read },
+            AcceptorRequest.Erase erase =>
+                new Call { Kind = Call.Types.Kind.Erase, Ballot = erase.Accepted.ToWire(), Version = erase.Version },
+        };
+        message.Key = call.Key.ToWire();
 
         return message;
     }
@@ -91,7 +83,7 @@ internal static class WireCalls
             Reason = failed.Reason,
             MayHaveTakenEffect = failed.MayHaveTakenEffect,
         },
-        _ => throw new UnreachableException(),
+        AcceptorReply.Summary => throw new UnreachableException("No call over gRPC allows a summary."),
     };
 
     public static AcceptorReply ToReply(this Answer answer) => answer.Kind switch

@@ -25,12 +25,8 @@ internal sealed class Attempt(Guid id)
 }
 
 /// <summary>What a change wants to do with a root. Closed hierarchy.</summary>
-internal abstract record Step
+internal closed record Step
 {
-    private Step()
-    {
-    }
-
     /// <summary>Nothing to do, or the condition of the change is not met.</summary>
     public sealed record Keep : Step;
 

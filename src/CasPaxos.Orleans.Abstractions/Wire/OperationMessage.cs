@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using CasPaxos.Changes;
 
 namespace CasPaxos.Orleans.Wire;
@@ -88,7 +87,6 @@ internal sealed class OperationMessage
             Change.Custom custom => (ChangeKind.Custom, custom.Arguments, null, 0, custom.Name),
             Change.Fence => (ChangeKind.Fence, null, null, 0, null),
             Change.Unfence => (ChangeKind.Unfence, null, null, 0, null),
-            _ => throw new UnreachableException(),
         };
         return new OperationMessage
         {

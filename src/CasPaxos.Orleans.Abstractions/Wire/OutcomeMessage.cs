@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace CasPaxos.Orleans.Wire;
 
 /// <summary>
@@ -115,7 +113,6 @@ internal sealed record OutcomeMessage
             Kind = OutcomeKind.Faulted,
             Reason = $"{faulted.Exception.GetType()}: {faulted.Exception.Message}",
         },
-        _ => throw new UnreachableException(),
     };
 
     /// <summary>Converts the message to an outcome.</summary>

@@ -33,12 +33,8 @@ internal enum KeyKind
 }
 
 /// <summary>The result of comparing a row's key with a kind of keys. Closed.</summary>
-internal abstract record KeyMatch
+internal closed record KeyMatch
 {
-    private KeyMatch()
-    {
-    }
-
     /// <summary>The row has exactly this key.</summary>
     public sealed record Fits(IdSpan Key) : KeyMatch;
 

@@ -79,7 +79,7 @@ internal sealed class EditPage(VisitorRegisters registers, DetailPage detail)
             Outcome.Refused => "Refused, because somebody has changed the register. Look at it, and decide again.",
             Outcome.Unavailable failure => $"Unavailable. Nothing was changed. {failure.Reason}",
             Outcome.Unknown doubt => $"Unknown. Operation {doubt.Id} may be applied, now or later. {doubt.Reason}",
-            _ => throw new System.Diagnostics.UnreachableException(),
+            Outcome.Faulted fault => $"Failed. Nothing was changed. {fault.Exception.Message}",
         },
         isGood: outcome is Outcome.Applied)!;
 

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using CasPaxos.Acceptors;
 using CasPaxos.Registers.Acceptors;
 
@@ -70,7 +69,6 @@ internal readonly record struct AcceptorCallMessage(
             new(RequestKind.Read, call.Key.Text, default, null, default, 0, read.AllowsSummary),
         AcceptorRequest.Erase erase =>
             new(RequestKind.Erase, call.Key.Text, BallotMessage.From(erase.Accepted), null, default, erase.Version),
-        _ => throw new UnreachableException(),
     };
 
     /// <summary>Converts the message to a call.</summary>

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using CasPaxos.Acceptors;
 
 namespace CasPaxos.Orleans.Wire;
@@ -69,7 +68,6 @@ internal readonly record struct AcceptorReplyMessage(
         AcceptorReply.Behind behind => new(ReplyKind.Behind, new BallotMessage(behind.Epoch, Guid.Empty), null, null),
         AcceptorReply.Denied denied => new(ReplyKind.Denied, default, null, denied.Reason),
         AcceptorReply.Failed failed => new(ReplyKind.Failed, default, null, failed.Reason),
-        _ => throw new UnreachableException(),
     };
 
     public AcceptorReply ToReply() => Kind switch

@@ -3,7 +3,7 @@ namespace CasPaxos.Registers.Acceptors;
 /// <summary>
 /// The kinds of requests. Only requests of one lane share a batch, because each lane has its own statements.
 /// </summary>
-public enum Lane
+internal enum Lane
 {
     /// <summary>Prepare and accept: one commit for the whole batch.</summary>
     Write,

@@ -13,5 +13,5 @@ namespace CasPaxos.Registers.Acceptors;
 /// The promised ballot; not below the accepted one. If nothing is accepted, it shows whether the row has changed since
 /// an earlier scan, because a proposer that works on the register gets a new promise.
 /// </param>
-public readonly partial record struct ScannedRow(
+public readonly record struct ScannedRow(
     RegisterKey Key, Ballot AcceptedBallot, ReadOnlyMemory<byte> Value, Ballot Promised);

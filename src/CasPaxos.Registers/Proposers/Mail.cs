@@ -3,7 +3,7 @@ using CasPaxos.Acceptors;
 namespace CasPaxos.Registers.Proposers;
 
 /// <summary>A message for the proposer of one register.</summary>
-internal abstract record Mail
+internal closed record Mail
 {
     public sealed record Submitted(
         long Ticket, Operation Operation, Demand Demand, TaskCompletionSource<Outcome> Call, RequestTraces? Traces)

@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace CasPaxos.Registers.Slots;
 
 /// <summary>The status that the store of a slot reports, for tools.</summary>
@@ -10,8 +8,7 @@ namespace CasPaxos.Registers.Slots;
 /// The greatest version of a tombstone that the store has ever erased; null if it does not report one.
 /// </param>
 /// <param name="RowsEstimate">The approximate number of registers; null if the store does not report one.</param>
-[method: JsonConstructor]
-public sealed partial record SlotStatus(
+public sealed record SlotStatus(
     string? Problem,
     long? Epoch = null,
     Ballot? Floor = null,

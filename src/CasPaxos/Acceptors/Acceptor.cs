@@ -48,7 +48,6 @@ public static class Acceptor
             AcceptorRequest.Accept accept => Accept(state, accept),
             AcceptorRequest.Read => Read(state),
             AcceptorRequest.Erase erase => Erase(state, erase),
-            _ => throw new System.Diagnostics.UnreachableException(),
         };
         return AcceptorInvariants.Check(state, request, decision);
     }

@@ -1,12 +1,8 @@
 namespace CasPaxos.Acceptors;
 
 /// <summary>The reply of an acceptor. Closed hierarchy; no default value means success.</summary>
-public abstract partial record AcceptorReply
+public closed record AcceptorReply
 {
-    private AcceptorReply()
-    {
-    }
-
     /// <summary>The promise is durable.</summary>
     /// <param name="AcceptedBallot">The ballot accepted last; zero if none.</param>
     /// <param name="Value">The value accepted with it; empty if none.</param>
@@ -14,7 +10,7 @@ public abstract partial record AcceptorReply
     /// If nothing is accepted: the database's version floor (rule 19). The register is absent at this version or a
     /// later one.
     /// </param>
-    public sealed partial record Promised(Ballot AcceptedBallot, ReadOnlyMemory<byte> Value, long VersionFloor = 0)
+    public sealed record Promised(Ballot AcceptedBallot, ReadOnlyMemory<byte> Value, long VersionFloor = 0)
         : AcceptorReply;
 
     /// <summary>The value is accepted and durable.</summary>
@@ -29,13 +25,13 @@ public abstract partial record AcceptorReply
     /// The greatest ballot that the acceptor can ever have accepted for the register: see
     /// <see cref="AcceptorState.AcceptedAtMost"/>. An accept above it has had no effect here, and never will.
     /// </param>
-    public sealed partial record Refused(Ballot Winner, Ballot AcceptedBallot) : AcceptorReply;
+    public sealed record Refused(Ballot Winner, Ballot AcceptedBallot) : AcceptorReply;
 
     /// <summary>The reply to a read. The database was read for this request.</summary>
     /// <param name="AcceptedBallot">The ballot accepted last; zero if none.</param>
     /// <param name="Value">The value accepted with it; empty if none.</param>
     /// <param name="VersionFloor">If nothing is accepted: the database's version floor (rule 19).</param>
-    public sealed partial record Report(Ballot AcceptedBallot, ReadOnlyMemory<byte> Value, long VersionFloor = 0)
+    public sealed record Report(Ballot AcceptedBallot, ReadOnlyMemory<byte> Value, long VersionFloor = 0)
         : AcceptorReply;
 
     /// <summary>

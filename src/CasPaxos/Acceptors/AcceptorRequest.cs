@@ -4,7 +4,7 @@ namespace CasPaxos.Acceptors;
 
 /// <summary>A request to an acceptor about one register. Closed hierarchy.</summary>
 /// <param name="Epoch">The configuration epoch of the sender. Acceptors serve only their own epoch (rule 6).</param>
-public abstract partial record AcceptorRequest(long Epoch)
+public closed record AcceptorRequest(long Epoch)
 {
     /// <summary>True if the sender of a prepare or a read takes an <see cref="AcceptorReply.Summary"/> too.</summary>
     public bool AllowsSummary { get; init; }
@@ -42,5 +42,5 @@ public abstract partial record AcceptorRequest(long Epoch)
     /// The version of the tombstone, to which the database's version floor rises (rule 19). 0 for a row that holds only
     /// a promise; at most <see cref="RegisterRecord.VersionMax"/>.
     /// </param>
-    public sealed partial record Erase(long Epoch, Ballot Accepted, long Version) : AcceptorRequest(Epoch);
+    public sealed record Erase(long Epoch, Ballot Accepted, long Version) : AcceptorRequest(Epoch);
 }

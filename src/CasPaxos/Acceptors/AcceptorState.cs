@@ -7,7 +7,7 @@ namespace CasPaxos.Acceptors;
 /// <param name="Floor">The greatest ballot, promised or accepted, that the database has ever erased (rule 16).</param>
 /// <param name="Row">The row of the register; null if there is none.</param>
 /// <param name="VersionFloor">The greatest version of a tombstone that the database has ever erased (rule 19).</param>
-public readonly partial record struct AcceptorState(
+public readonly record struct AcceptorState(
     long Epoch, Ballot Floor, AcceptorRow? Row, long VersionFloor = 0)
 {
     /// <summary>

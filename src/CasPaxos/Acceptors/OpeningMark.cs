@@ -9,4 +9,4 @@ namespace CasPaxos.Acceptors;
 /// 1 when the opening begins to serve. It rises while the store is written to. Other slots hear of a mark only after it
 /// is durable.
 /// </param>
-public readonly record struct OpeningMark(Guid Opening, long Mark);
+internal readonly record struct OpeningMark(Guid Opening, long Mark);

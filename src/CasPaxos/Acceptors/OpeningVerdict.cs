@@ -1,12 +1,8 @@
 namespace CasPaxos.Acceptors;
 
 /// <summary>Whether an opened store may serve. Closed hierarchy.</summary>
-public abstract record OpeningVerdict
+internal closed record OpeningVerdict
 {
-    private OpeningVerdict()
-    {
-    }
-
     /// <summary>The store has all marks that the other slots know.</summary>
     public sealed record Serve : OpeningVerdict;
 

@@ -9,7 +9,7 @@ namespace CasPaxos.Acceptors;
 /// loses a mark, so a store that lacks a mark which another slot knows has lost state. Both sides keep only the
 /// greatest mark of an opening, so messages may be late, lost, repeated or out of order.
 /// </remarks>
-public static class Openings
+internal static class Openings
 {
     /// <summary>How many other slots must answer before an opened store may serve.</summary>
     /// <remarks>

@@ -8,7 +8,7 @@ namespace CasPaxos.Acceptors;
 /// <remarks>
 /// A store renews its note only when it may serve. So a copy stays a copy, however often it is restarted.
 /// </remarks>
-public static class Origins
+internal static class Origins
 {
     /// <summary>Returns true if the files of a store are not those in which it has last served.</summary>
     /// <param name="own">The store's marks.</param>

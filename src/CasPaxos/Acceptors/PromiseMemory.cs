@@ -23,7 +23,7 @@ namespace CasPaxos.Acceptors;
 /// of their effects. It makes their states and the ceiling durable, calls <see cref="Commit"/>, and only then replies.
 /// </para>
 /// </remarks>
-public sealed class PromiseMemory
+internal sealed class PromiseMemory
 {
     /// <summary>The default size: about 280,000 cells, and some ten thousand exempt registers.</summary>
     public const long BytesDefault = 16 << 20;

@@ -10,7 +10,7 @@ namespace CasPaxos.Acceptors;
 /// "behind", and the sender gives it a configuration.
 /// </param>
 /// <param name="Floors">What the store has promised for registers that it has erased.</param>
-public sealed record StoreState(Guid Incarnation, Configuration? Configuration = null, Floors Floors = default)
+internal sealed record StoreState(Guid Incarnation, Configuration? Configuration = null, Floors Floors = default)
 {
     /// <summary>The state from which the acceptor decides about a register.</summary>
     /// <param name="row">The row of the register; null if there is none.</param>

@@ -6,7 +6,7 @@ namespace CasPaxos.Acceptors;
 /// Keeps values off the network. A proposer gets a value from the slot in its own process, and needs to know from the
 /// others only that they hold the same (rule 13).
 /// </summary>
-public static class Summaries
+internal static class Summaries
 {
     /// <summary>Returns a summary in place of a reply, if the request allows it; otherwise the reply.</summary>
     /// <param name="key">The register.</param>

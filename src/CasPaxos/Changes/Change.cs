@@ -1,17 +1,11 @@
-using System.Text.Json.Serialization;
-
 namespace CasPaxos.Changes;
 
 /// <summary>
 /// A change to a register: a deterministic function from the current state to the next. It consists of a name and data,
 /// never of code (trap T-P16). Closed hierarchy; applications add their own changes by name, as <see cref="Custom"/>.
 /// </summary>
-public abstract partial record Change
+public closed record Change
 {
-    private Change()
-    {
-    }
-
     /// <summary>True for a read, which changes nothing.</summary>
     public bool IsRead => this is Read or SealedRead;
 
@@ -57,8 +51,7 @@ public abstract partial record Change
     /// Deletes the register by writing a tombstone (rule 15). Refused if the register does not exist.
     /// </summary>
     /// <param name="Expected">The ETag that the register must have; null deletes any state.</param>
-    [method: JsonConstructor]
-    public sealed partial record Delete(ETag? Expected) : Change;
+    public sealed record Delete(ETag? Expected) : Change;
 
     /// <summary>
     /// Adds to a 64-bit number in decimal digits. An absent register counts as 0. Refused if the payload is not such a

@@ -77,7 +77,6 @@ public sealed class ChangeCatalog
                 current.Exists ? new ChangeResult.Write(current.Payload) : new ChangeResult.Delete(),
             Change.Custom custom => Own(Find(custom.Name)!(current, custom.Arguments)
                 ?? throw new InvalidOperationException($"The change '{custom.Name}' returned null.")),
-            _ => throw new System.Diagnostics.UnreachableException(),
         };
 
         // A fence keeps the value, which a higher limit may have admitted.

@@ -1,18 +1,14 @@
 namespace CasPaxos.Changes;
 
 /// <summary>The result of a change. Closed hierarchy.</summary>
-public abstract partial record ChangeResult
+public closed record ChangeResult
 {
-    private ChangeResult()
-    {
-    }
-
     /// <summary>The register gets a new payload.</summary>
     /// <param name="Payload">The new value.</param>
     public sealed record Write(ReadOnlyMemory<byte> Payload) : ChangeResult;
 
     /// <summary>The register is deleted.</summary>
-    public sealed partial record Delete : ChangeResult;
+    public sealed record Delete : ChangeResult;
 
     /// <summary>The register stays as it is, as the change intended.</summary>
     public sealed record Keep : ChangeResult;

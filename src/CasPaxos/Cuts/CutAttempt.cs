@@ -7,7 +7,7 @@ namespace CasPaxos.Cuts;
 /// Clocks decide only whether there are enough of them. Not safe for concurrent use.
 /// </summary>
 /// <param name="configuration">The configuration whose epoch the holds name.</param>
-public sealed class CutAttempt(Configuration configuration)
+internal sealed class CutAttempt(Configuration configuration)
 {
     private SlotSet _held;
     private bool _isReleasing;

@@ -6,7 +6,7 @@ namespace CasPaxos.Cuts;
 /// <summary>The rows of a snapshot after some key, and the rules that combine such pages (rules 32 and 33).</summary>
 /// <param name="Rows">In the byte order of keys. Not empty, unless the page is complete.</param>
 /// <param name="Complete">True if no row follows.</param>
-public sealed record CutPage(IReadOnlyList<CutRow> Rows, bool Complete)
+internal sealed record CutPage(IReadOnlyList<CutRow> Rows, bool Complete)
 {
     /// <summary>Returns a page of a snapshot that consists of saved old rows.</summary>
     /// <param name="live">The current rows of the store.</param>

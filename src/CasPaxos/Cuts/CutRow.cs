@@ -4,4 +4,4 @@ namespace CasPaxos.Cuts;
 /// <param name="Key">The register.</param>
 /// <param name="Accepted">The ballot; zero if nothing was accepted, which means the same as no row.</param>
 /// <param name="Value">The whole encoded record.</param>
-public readonly record struct CutRow(RegisterKey Key, Ballot Accepted, ReadOnlyMemory<byte> Value);
+internal readonly record struct CutRow(RegisterKey Key, Ballot Accepted, ReadOnlyMemory<byte> Value);

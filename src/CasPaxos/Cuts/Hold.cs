@@ -8,7 +8,7 @@ namespace CasPaxos.Cuts;
 /// when it restarts. Not safe for concurrent use.
 /// </summary>
 /// <param name="epoch">The configuration epoch of the coordinator.</param>
-public sealed class Hold(long epoch)
+internal sealed class Hold(long epoch)
 {
     private Stage _stage;
 

@@ -14,7 +14,7 @@ namespace CasPaxos.Erasing;
 /// back (trap T-G3).
 /// The accept also replaces damaged values, if a quorum of the other slots has shown the current record.
 /// </remarks>
-public sealed class Eraser : RegisterTask
+internal sealed class Eraser : RegisterTask
 {
     private readonly Position? _tombstone;
     private long _version; // Of the tombstone.

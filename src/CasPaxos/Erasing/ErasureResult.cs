@@ -1,7 +1,7 @@
 namespace CasPaxos.Erasing;
 
 /// <summary>The result of an erasure.</summary>
-public enum ErasureResult
+internal enum ErasureResult
 {
     /// <summary>No acceptor holds the register any more.</summary>
     Erased,

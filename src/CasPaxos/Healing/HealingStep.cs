@@ -2,7 +2,7 @@ namespace CasPaxos.Healing;
 
 /// <summary>What the planner wants to be done.</summary>
 /// <param name="Why">Human-readable: for the history, or for the log.</param>
-internal abstract record HealingStep(string Why)
+internal closed record HealingStep(string Why)
 {
     /// <summary>Begin to replace a member. The quorums keep their sizes.</summary>
     public sealed record Replace(int Slot, string Address, string Why) : HealingStep(Why);

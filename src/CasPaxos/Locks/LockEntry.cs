@@ -10,5 +10,5 @@ namespace CasPaxos.Locks;
 /// </param>
 /// <param name="Value">What the owner tells observers, such as the address of a leader; null for nothing.</param>
 /// <param name="GrantedAt">The version of the register that made the entry a holder; null while it waits.</param>
-public sealed record LockEntry(
+internal sealed record LockEntry(
     Guid Id, string Session, string Owner, int HoldersMax, string? Value = null, long? GrantedAt = null);

@@ -8,7 +8,7 @@ namespace CasPaxos.Locks;
 /// The value of a lock's register: its holders and then its waiters, in the order of their arrival (rule 28). Every
 /// <see cref="ChangeCatalog"/> has these changes. So joining and leaving cost one write each, however many compete.
 /// </summary>
-public static class LockQueue
+internal static class LockQueue
 {
     /// <summary>The most holders and waiters of one lock.</summary>
     public const int EntriesMax = 1024;

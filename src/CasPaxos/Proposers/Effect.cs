@@ -8,12 +8,8 @@ namespace CasPaxos.Proposers;
 /// An action that a proposer asks of its host, in response to a message. Closed hierarchy. The host may carry out
 /// effects in any order, with one exception: see <see cref="RequestAdmission"/>.
 /// </summary>
-public abstract record Effect
+internal closed record Effect
 {
-    private Effect()
-    {
-    }
-
     /// <summary>Send a request. Pass the reply, or the failure to get one, to <see cref="Proposer.Receive"/>.</summary>
     /// <param name="Slot">The slot of the acceptor.</param>
     /// <param name="Attempt">To be passed back with the reply, which counts only for this attempt.</param>

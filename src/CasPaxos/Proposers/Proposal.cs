@@ -299,7 +299,7 @@ internal sealed class Proposal
                     Payload = write.Payload,
                 },
             ChangeResult.Write write => next with { Payload = write.Payload },
-            _ => throw new System.Diagnostics.UnreachableException(),
+            ChangeResult.Keep or ChangeResult.Refuse => throw new System.Diagnostics.UnreachableException(),
         };
     }
 }

@@ -5,7 +5,7 @@ using CasPaxos.Records;
 namespace CasPaxos.Proposers;
 
 // The attempts of a proposer: how they begin, how replies are handled, and how they end.
-public sealed partial class Proposer
+internal sealed partial class Proposer
 {
     /// <summary>
     /// Begins an attempt for the waiting operations, if none is in flight and the attempt is admitted.

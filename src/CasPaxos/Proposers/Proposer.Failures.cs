@@ -3,7 +3,7 @@ using CasPaxos.Records;
 namespace CasPaxos.Proposers;
 
 // Attempts that found no quorum: which operations are in doubt, and how long the next attempt waits.
-public sealed partial class Proposer
+internal sealed partial class Proposer
 {
     /// <summary>Limits the size of a contested record to 128 KiB of ids.</summary>
     private const int ContestedIdsMax = 8_192;

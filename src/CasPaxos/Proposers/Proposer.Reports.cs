@@ -4,7 +4,7 @@ using CasPaxos.Records;
 namespace CasPaxos.Proposers;
 
 // How a proposer evaluates reports: summaries, damaged values, contradictions, and records of unknown formats.
-public sealed partial class Proposer
+internal sealed partial class Proposer
 {
     /// <summary>
     /// True for a ballot that no acceptor can have taken. The stored ballot is then damaged, because no checksum covers

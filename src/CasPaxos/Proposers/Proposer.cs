@@ -11,7 +11,7 @@ namespace CasPaxos.Proposers;
 /// backoff and deduplication. If its memory is lost, that costs a round trip, but no data.
 /// </summary>
 /// <remarks>Not safe for concurrent use: the host passes one message at a time.</remarks>
-public sealed partial class Proposer
+internal sealed partial class Proposer
 {
     /// <summary>
     /// 100 ms of counters. The counter does not follow the clock more closely, because competitors expect it to rise by

@@ -3,7 +3,7 @@ using CasPaxos.Records;
 namespace CasPaxos.Proposers;
 
 /// <summary>Limits and timeouts of a proposer.</summary>
-public sealed partial record ProposerSettings
+public sealed record ProposerSettings
 {
     /// <summary>The default settings.</summary>
     public static readonly ProposerSettings Default = new();

@@ -1,7 +1,7 @@
 namespace CasPaxos.Proposers;
 
 /// <summary>Counts of what a proposer has done, so that its costs can be checked without a clock.</summary>
-public sealed partial record ProposerStatistics
+internal sealed record ProposerStatistics
 {
     /// <summary>Rounds of reads without writing.</summary>
     public long ReadRounds { get; internal set; }

@@ -9,7 +9,7 @@ namespace CasPaxos.Proposers;
 /// is a state machine like <see cref="Proposer"/>. Each step can be repeated, so an interrupted task is simply started
 /// again.
 /// </summary>
-public abstract class RegisterTask
+internal abstract class RegisterTask
 {
     private const int PreparesMax = 3;
 

@@ -6,7 +6,7 @@ namespace CasPaxos.Reconfiguration;
 /// <param name="Through">All registers up to this key are rewritten; null if none is.</param>
 /// <param name="Rewritten">How many registers that were.</param>
 /// <param name="Floors">The greatest floors of the slots that have listed these registers.</param>
-public sealed record ChangeProgress(
+internal sealed record ChangeProgress(
     Guid Id, string By, RegisterKey? Through = null, long Rewritten = 0, Floors Floors = default)
 {
     /// <summary>About how many registers there were when the change began; null if they were not counted.</summary>

@@ -13,7 +13,7 @@ namespace CasPaxos.Reconfiguration;
 /// A step is recorded by a compare-and-swap from the value that it was made of. So any number of controllers can work
 /// on one change, and each of them may stop at any moment.
 /// </remarks>
-public sealed class ChangeStep
+internal sealed class ChangeStep
 {
     private readonly long _counterMax;
     private readonly SortedSet<RegisterKey> _left = [];

@@ -11,7 +11,7 @@ namespace CasPaxos.Reconfiguration;
 /// Writes and reads <see cref="ConfigurationRecord"/> as JSON in UTF-8: for the configuration register, and for all who
 /// pass a configuration on.
 /// </summary>
-public static class ConfigurationCodec
+internal static class ConfigurationCodec
 {
     /// <summary>The greatest size in bytes, for a cluster with one team.</summary>
     public const int BytesMax = 32 * 1024;

@@ -9,7 +9,7 @@ namespace CasPaxos.Reconfiguration;
 /// </summary>
 /// <param name="Configuration">The configuration that the cluster uses.</param>
 /// <param name="Change">The change under way; null if there is none.</param>
-public sealed record ConfigurationRecord(Configuration Configuration, ChangeProgress? Change = null)
+internal sealed record ConfigurationRecord(Configuration Configuration, ChangeProgress? Change = null)
 {
     internal const int HistoryMax = 64;
 

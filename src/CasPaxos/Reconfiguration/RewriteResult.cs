@@ -1,7 +1,7 @@
 namespace CasPaxos.Reconfiguration;
 
 /// <summary>The result of a <see cref="Rewriter"/>.</summary>
-public enum RewriteResult
+internal enum RewriteResult
 {
     /// <summary>
     /// A quorum of each half holds the register's current record, and no older attempt can change it any more.

@@ -12,7 +12,7 @@ namespace CasPaxos.Reconfiguration;
 /// to all slots. Afterwards the slots of the new half can decide alone: every one of their quorums finds this record or
 /// a newer one. The record itself stays as it is, with its version, ids and ETag.
 /// </remarks>
-public sealed class Rewriter : RegisterTask
+internal sealed class Rewriter : RegisterTask
 {
     private readonly RegisterKey _key;
     private readonly TimeSpan _stragglerTimeout;

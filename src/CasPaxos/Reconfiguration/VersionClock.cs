@@ -12,7 +12,7 @@ namespace CasPaxos.Reconfiguration;
 /// A fixed distance to the highest known version would not do. Two restores of one file would get the same version, and
 /// the restore of an older file a lower one.
 /// </remarks>
-public static class VersionClock
+internal static class VersionClock
 {
     /// <summary>
     /// About three years. The clock leads by one era, because release 5e1264c added 10¹² with each restore. If versions

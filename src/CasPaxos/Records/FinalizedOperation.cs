@@ -7,4 +7,4 @@ namespace CasPaxos.Records;
 /// <param name="Id">The operation.</param>
 /// <param name="Version">The version of the register at that time.</param>
 /// <param name="Refusal">Why the operation was refused; null if it succeeded without a change.</param>
-public readonly record struct FinalizedOperation(OperationId Id, long Version, RefusalReason? Refusal);
+internal readonly record struct FinalizedOperation(OperationId Id, long Version, RefusalReason? Refusal);

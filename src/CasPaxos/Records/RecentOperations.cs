@@ -14,7 +14,7 @@ namespace CasPaxos.Records;
 /// keeps up to <see cref="Reach"/> fingerprints of older ids. They are enough to prove that an operation was not
 /// applied.
 /// </remarks>
-public sealed partial class RecentOperations
+internal sealed class RecentOperations
 {
     /// <summary>How many of the latest rounds always keep their ids.</summary>
     public const int RoundsMin = 4;

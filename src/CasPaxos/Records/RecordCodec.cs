@@ -16,7 +16,7 @@ namespace CasPaxos.Records;
 /// if it has a fence: its number, the length of its name, and the name in UTF-8;
 /// the payload, up to the end.
 /// </summary>
-public static class RecordCodec
+internal static class RecordCodec
 {
     private const byte Format = 1;
     private const byte Live = 1;

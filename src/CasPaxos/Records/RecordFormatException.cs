@@ -1,7 +1,7 @@
 namespace CasPaxos.Records;
 
 /// <summary>Thrown for bytes that are not a record which this version understands. No part of them is used.</summary>
-public sealed class RecordFormatException : FormatException
+internal sealed class RecordFormatException : FormatException
 {
     /// <summary>Describes the problem.</summary>
     public RecordFormatException(string message)

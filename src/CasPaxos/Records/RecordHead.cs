@@ -8,7 +8,7 @@ namespace CasPaxos.Records;
 /// </param>
 /// <param name="CreationId">Random, new with each creation (rule 17).</param>
 /// <param name="IsTombstone">True if the register is deleted or was never written.</param>
-public readonly record struct RecordHead(long Version, Guid CreationId, bool IsTombstone)
+internal readonly record struct RecordHead(long Version, Guid CreationId, bool IsTombstone)
 {
     /// <summary>
     /// The greatest length of a head, in bytes. <see cref="ValueChecksum"/> has a separate checksum for so many bytes,

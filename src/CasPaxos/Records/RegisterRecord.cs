@@ -16,7 +16,7 @@ namespace CasPaxos.Records;
 /// <param name="Recent">
 /// The latest operations. A tombstone keeps them, and so does a register that is created from it (rule 12).
 /// </param>
-public sealed record RegisterRecord(
+internal sealed record RegisterRecord(
     long Version,
     Guid CreationId,
     long CreationVersion,

@@ -13,7 +13,7 @@ namespace CasPaxos.Records;
 /// <see cref="RecordHead.BytesMax"/> bytes, which is all that listings read. The other covers the whole value. Neither
 /// covers the promise, which changes without the value.
 /// </remarks>
-public readonly struct ValueChecksum
+internal readonly struct ValueChecksum
 {
     /// <summary>The offset of the checksums in a value, after its format and kind.</summary>
     internal const int Offset = 2;

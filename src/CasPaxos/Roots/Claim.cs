@@ -1,7 +1,7 @@
 namespace CasPaxos.Roots;
 
 /// <summary>What a root says about a part.</summary>
-public enum Claim
+internal enum Claim
 {
     /// <summary>The part is in use.</summary>
     Named,

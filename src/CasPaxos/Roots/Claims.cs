@@ -4,7 +4,7 @@ namespace CasPaxos.Roots;
 /// The collector's rule (rule 36). It holds only for parts that existed before the read of the root began: a part is
 /// created after its root has claimed it, and a claim that has ended never returns.
 /// </summary>
-public sealed class Claims
+internal sealed class Claims
 {
     private readonly ETag _etag;
 

@@ -12,7 +12,7 @@ namespace CasPaxos.Roots;
 /// The body of the root: a byte of flags; if the root shows another ETag than its own, that ETag's creation id and
 /// version; the <see cref="ExpiryMark"/>, if the value may expire; and the manifest, if there is a value.
 /// </remarks>
-public static class LargeValue
+internal static class LargeValue
 {
     /// <summary>The largest value: 64 MiB, and 64 KiB for what a serializer adds to data of that size.</summary>
     public const int BytesMax = (64 * 1024 * 1024) + (64 * 1024);

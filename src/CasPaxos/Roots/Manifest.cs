@@ -8,7 +8,7 @@ namespace CasPaxos.Roots;
 /// <param name="First">The index of the first chunk. The others follow it.</param>
 /// <param name="Length">The size of the blob, in bytes.</param>
 /// <param name="Checksum">The CRC-32C of the blob.</param>
-public readonly record struct Manifest(Guid Id, long First, int Length, uint Checksum)
+internal readonly record struct Manifest(Guid Id, long First, int Length, uint Checksum)
 {
     /// <summary>The size of each chunk but the last. It is part of the stored format.</summary>
     public const int ChunkBytes = 256 * 1024;

@@ -12,7 +12,7 @@ namespace CasPaxos.Roots;
 /// room, its beginning, U+0001, its SHA-256 and another U+0001 take the place of the key and U+0000. The value then
 /// begins with the root's key: two bytes of length, little-endian, and its UTF-8.
 /// </remarks>
-public static class PartKeys
+internal static class PartKeys
 {
     /// <summary>The beginning of all keys. Applications cannot use such keys, also in older versions.</summary>
     public const string Prefix = "\0configuration/parts/";

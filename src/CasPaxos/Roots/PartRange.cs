@@ -4,7 +4,7 @@ namespace CasPaxos.Roots;
 /// <param name="Id">The id of the parts.</param>
 /// <param name="First">The lowest index; 0 or more.</param>
 /// <param name="Last">The highest index.</param>
-public readonly record struct PartRange(Guid Id, long First, long Last)
+internal readonly record struct PartRange(Guid Id, long First, long Last)
 {
     /// <summary>Returns the range of all parts with an id.</summary>
     public static PartRange All(Guid id) => new(id, 0, long.MaxValue);

@@ -15,7 +15,7 @@ namespace CasPaxos.Roots;
 /// Format: 8 bytes of magic; the format, 1; the kind; the numbers of ranges and of pending ids, in four bytes each; for
 /// each range its id, first and last index; the pending ids; the body. Numbers are little-endian.
 /// </remarks>
-public sealed record Root(
+internal sealed record Root(
     RootKind Kind, ImmutableArray<PartRange> Named, ImmutableArray<Guid> Pending, ReadOnlyMemory<byte> Body)
 {
     /// <summary>The number of the stored format of roots, and of the keys and values of their parts.</summary>

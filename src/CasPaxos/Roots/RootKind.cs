@@ -1,7 +1,7 @@
 namespace CasPaxos.Roots;
 
 /// <summary>What the body of a <see cref="Root"/> describes.</summary>
-public enum RootKind : byte
+internal enum RootKind : byte
 {
     /// <summary>No root has this kind.</summary>
     None = 0,

@@ -4,7 +4,7 @@ namespace CasPaxos.Roots;
 /// <param name="ETag">The ETag that readers see and writers expect; absent if there is no value.</param>
 /// <param name="Inline">The value, unless it is in parts.</param>
 /// <param name="Manifest">The parts of the value; null if it has none.</param>
-public readonly record struct StoredValue(ETag ETag, ReadOnlyMemory<byte> Inline, Manifest? Manifest)
+internal readonly record struct StoredValue(ETag ETag, ReadOnlyMemory<byte> Inline, Manifest? Manifest)
 {
     /// <summary>False if there is no value, although the register may exist.</summary>
     public bool Exists => !ETag.IsAbsent;

@@ -28,7 +28,7 @@ internal static class MutantCompiler
     private static readonly SortedDictionary<string, string> Sources = ReadSources();
     private static readonly ConcurrentDictionary<string, CSharpCompilation> Folders = [];
     private static readonly ConcurrentDictionary<(string Folder, Type Type), CSharpCompilation> Prepared = [];
-    private static readonly CSharpParseOptions Syntax = new(LanguageVersion.CSharp14, DocumentationMode.None);
+    private static readonly CSharpParseOptions Syntax = new(LanguageVersion.Latest, DocumentationMode.None);
 
     /// <summary>The paths of the framework and of all libraries that this process can load.</summary>
     public static string[] Libraries =>

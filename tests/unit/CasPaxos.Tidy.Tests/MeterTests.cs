@@ -12,7 +12,7 @@ public sealed class MeterTests
 
     /// <summary>
     /// The applications of the transcript and of the soak test have processes of their own. HostMeterTests listens only
-    /// to meters that it has made, and ShimTests sees only the public API.
+    /// to meters that it has made.
     /// </summary>
     [Fact]
     public void Tests_read_metrics_only_through_HostMetrics() => Assert.Equal(
@@ -21,7 +21,6 @@ public sealed class MeterTests
             "tests/integration/CasPaxos.Client.Tests/Transcript/KnownDifference.cs",
             "tests/tools/CasPaxos.Orleans.Chaos.Application/Soak/Gauges.cs",
             "tests/tools/CasPaxos.Testing/HostMetrics.cs",
-            "tests/unit/CasPaxos.Compatibility.Tests/ShimTests.cs",
             "tests/unit/CasPaxos.Registers.Tests/HostMeterTests.cs",
         ],
         FilesWith(@"\bMeter[L]istener\b", "tests"));

@@ -40,9 +40,7 @@ public sealed partial class TidyTests
                      let space = Regex.Match(text, "(?m)^namespace (CasPaxos[^;]*);").Groups[1].Value
                      from Match type in PublicType().Matches(text)
                      let name = type.Groups["name"].Value
-                     let isShim = path.Contains("/Compatibility/", StringComparison.Ordinal) // In former namespaces.
-                     where Path.GetFileName(file).Split('.')[0] != name
-                         || (space != "" && !isShim && space != NamespaceOf(path))
+                     where Path.GetFileName(file).Split('.')[0] != name || (space != "" && space != NamespaceOf(path))
                      select $"{path}: {space}.{name}";
 
         Assert.Equal([], astray);

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Microsoft.CodeAnalysis;
 
-namespace CasPaxos.Usings;
+namespace CasPaxos.DependencyCheck;
 
 /// <summary>
 /// Warns if a library of the application uses something that is gone from the version of a dependency that our packages

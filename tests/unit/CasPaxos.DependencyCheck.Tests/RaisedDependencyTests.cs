@@ -1,9 +1,8 @@
-using CasPaxos.Usings;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.Emit;
 
-namespace CasPaxos.Compatibility.Tests;
+namespace CasPaxos.DependencyCheck.Tests;
 
 /// <summary>A library of the application was built for version 8 of a driver, which our package raises to 10.</summary>
 public sealed class RaisedDependencyTests

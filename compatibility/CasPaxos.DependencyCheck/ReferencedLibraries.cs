@@ -2,7 +2,7 @@ using System.Reflection.Metadata;
 using CasPaxos.Orleans;
 using Microsoft.CodeAnalysis;
 
-namespace CasPaxos.Usings;
+namespace CasPaxos.DependencyCheck;
 
 /// <summary>The assemblies that a compilation refers to.</summary>
 internal sealed class ReferencedLibraries : IDisposable

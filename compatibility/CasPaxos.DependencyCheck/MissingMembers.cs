@@ -1,7 +1,7 @@
 using System.Reflection.Metadata;
 using CasPaxos.Orleans;
 
-namespace CasPaxos.Usings;
+namespace CasPaxos.DependencyCheck;
 
 /// <summary>Finds the types, methods and fields that one library uses of another, and that the other lacks.</summary>
 internal sealed class MissingMembers(ReferencedLibraries libraries, Library user, Library dependency)
