@@ -124,8 +124,8 @@ public sealed class CasPaxosOptions
     public int BackupRate { get; set; } = Registers.Maintenance.Backup.RateDefault;
 
     /// <summary>
-    /// True to compress grain states and events from 1 KiB on, once no silo of release 0.3 is active. Compressed ones
-    /// stay readable when it is false. Default true.
+    /// True to compress grain states and events from 1 KiB on. Compressed ones stay readable when it is false. Default
+    /// true.
     /// </summary>
     public bool Compress { get; set; } = true;
 

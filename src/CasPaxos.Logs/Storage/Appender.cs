@@ -38,7 +38,7 @@ internal sealed class Appender(RootRegister register, EntryReader reader, Upload
         // Other logs may have readers outside of the silos, whose versions nobody knows.
         var isOfSilos = register.Name.StartsWith("orleans/", StringComparison.Ordinal);
         var change = new BlobChange(
-            batch.ToStored(packs: isOfSilos && Context.Parts.Formats is { MayPack: true }),
+            batch.ToStored(packs: isOfSilos && Context.Parts.Packs),
             IsBatch: true,
             root => WriterRules.FindConflict(root, claim) is { } conflict
                 ? new Step.Fail(new LogConflictException(register.Name, conflict))

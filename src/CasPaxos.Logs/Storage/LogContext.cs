@@ -46,10 +46,6 @@ internal sealed class LogContext(
     public void ThrowIfDisposed() =>
         ObjectDisposedException.ThrowIf(_closed.IsCancellationRequested, typeof(LogClient));
 
-    /// <summary>False while a silo of release 0.3 is active, or one whose version is not known.</summary>
-    public ValueTask<bool> AreSilosUpgradedAsync(CancellationToken cancellationToken) =>
-        parts.Formats?.IsOpenAsync(cancellationToken) ?? new(true);
-
     /// <summary>Waits before the next attempt.</summary>
     public Task PauseAsync(CancellationToken cancellationToken) =>
         Task.Delay(RetryDelay, registers.Time, cancellationToken);

@@ -139,7 +139,7 @@ internal sealed class RootRegister(LogContext context, string name, RegisterKey 
                     await _copier.WaitAsync(seen.Root!, root.Closed[0], cancellationToken);
                     break;
                 case Step.Write { Root: var next }:
-                    await (root is null ? RequireProtocolAsync(cancellationToken) : Task.CompletedTask);
+                    await (root is null ? RequirePartsAsync(cancellationToken) : Task.CompletedTask);
                     return (new(seen.ETag, WriterRules.Stamp(next, change, seen.ETag)), null);
                 case Step.Delete:
                     return (new(seen.ETag, seen.Root!, Deletes: true), null);
@@ -149,7 +149,7 @@ internal sealed class RootRegister(LogContext context, string name, RegisterKey 
         }
     }
 
-    private async Task RequireProtocolAsync(CancellationToken cancellationToken)
+    private async Task RequirePartsAsync(CancellationToken cancellationToken)
     {
         var refusal = await context.RetryAsync(
             name, () => context.Parts.FindRefusalAsync(cancellationToken).AsTask(), cancellationToken);

@@ -8,8 +8,8 @@ namespace CasPaxos.Orleans.Streaming;
 /// combine it with another log.
 /// </summary>
 /// <remarks>
-/// Format 1 names no format. A queue gets format 2 when its provider grows. That lacks <see cref="QueuesKey"/>, so
-/// silos of 0.3 refuse it, and may have an origin and splits.
+/// Format 1 names no format. A queue gets format 2 when its provider grows. That lacks <see cref="QueuesKey"/>, and may
+/// have an origin and splits.
 /// </remarks>
 internal sealed record StoredQueue(QueueName Name, LogState Log)
 {
@@ -39,11 +39,9 @@ internal sealed record StoredQueue(QueueName Name, LogState Log)
     private const string FormatKey = "format";
     private const string FirstQueuesKey = "first";
 
-    public bool HasFirstFormat => !Log.Metadata.ContainsKey(FormatKey);
-
     /// <summary>The provider's number of queues when this one was created.</summary>
     /// <exception cref="InvalidOperationException">The format is unknown.</exception>
-    public int FirstQueues => HasFirstFormat ? (int)Number(QueuesKey)
+    public int FirstQueues => !Log.Metadata.ContainsKey(FormatKey) ? (int)Number(QueuesKey)
         : Number(FormatKey) == Format ? (int)Number(FirstQueuesKey)
         : throw new InvalidOperationException(
             $"The {Name} has format {Log.Metadata[FormatKey]}, but this silo reads only up to {Format}. Upgrade it.");

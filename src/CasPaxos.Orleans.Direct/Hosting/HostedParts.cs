@@ -24,12 +24,13 @@ internal sealed class HostedParts(
         var timeout = options.Limits.Timeout;
         var parts = new HostedParts(
             registers, timeout, stop => host.IsOpen ? Task.FromResult<string?>(null) : tryOpenAsync(timeout, stop));
-        var gate = new PartGate(host);
         return new PartStore(registers, parts)
         {
-            Gate = gate.FindRefusalAsync,
+            // The collector has to list the parts (rule 34).
+            Gate = _ => new(
+                host.Needs.Obstacle is { } obstacle ? $"Logs and large values need listings. {obstacle}" : null),
             IsRefusalLasting = () => host.Needs.Obstacle is not null,
-            Formats = gate,
+            Packs = options.Compresses,
             ValueBytesMax = options.LargeBytesMax,
             InlineBytesMax = () => options.Catalog().PayloadBytesMax,
         };

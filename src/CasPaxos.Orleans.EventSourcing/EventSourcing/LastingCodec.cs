@@ -19,7 +19,7 @@ internal sealed class LastingCodec<TView>(
     BinaryInspector? binary = null)
     where TView : class
 {
-    /// <summary>Format 1 is the cache of <see cref="SnapshotCodec{TView}"/>. Release 0.3 refuses any other.</summary>
+    /// <summary>Format 1 is the cache of <see cref="SnapshotCodec{TView}"/>.</summary>
     private const byte Format = 2;
 
     /// <summary>The format, the version and the position come before the name of the serializer.</summary>

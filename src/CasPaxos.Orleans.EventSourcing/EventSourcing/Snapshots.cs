@@ -114,7 +114,7 @@ internal sealed class Snapshots<TView, TEvent>(
 
             var before = await trims.FindAsync(seen, seenAt, entriesMin: isDue ? 1 : eventsMin);
             var isTrimmed = TrimRules.IsTrimmed(seen.First, seenAt);
-            var mustLast = (before is not null || (isDue && isTrimmed)) && await trims.DoAllSilosReadAsync();
+            var mustLast = before is not null || (isDue && isTrimmed);
             await (mustLast ? audit.LearnEffectsAsync(source.Confirmed.State.Made) : Task.CompletedTask);
 
             // After a clear or an import, the limit is one of other events.

@@ -48,19 +48,4 @@ internal sealed class Trims(Log log, Retention keep, AgeClock clock, EventReport
             return null;
         }
     }
-
-    /// <summary>
-    /// False while a silo of release 0.3 is active. It could not activate a trimmed journal, and an activation that it
-    /// already has would replace the lasting snapshot by a cache.
-    /// </summary>
-    public async Task<bool> DoAllSilosReadAsync()
-    {
-        if (await log.Register.Context.AreSilosUpgradedAsync(stop))
-        {
-            return true;
-        }
-
-        reports.NotTrimmed(log.Name, "A silo is older than 0.4, or has not told its version. Finish the upgrade.");
-        return false;
-    }
 }

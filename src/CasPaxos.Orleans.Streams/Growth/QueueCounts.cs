@@ -28,21 +28,6 @@ internal sealed class QueueCounts(LogClient logs, ProviderName provider)
         return counts;
     }
 
-    /// <summary>
-    /// Makes silos of 0.3 refuse the provider, because they would not notice a growth. They check the first queue when
-    /// they start, and before they open any queue.
-    /// </summary>
-    public async Task LockOutAsync(CancellationToken cancellationToken)
-    {
-        var log = logs.GetLog(First.Log);
-        var state = await log.GetStateAsync(cancellationToken: cancellationToken);
-        while (state is not null && new StoredQueue(First, state) is { HasFirstFormat: true } first)
-        {
-            var metadata = StoredQueue.Describe(first.FirstQueues, first.Log.Metadata);
-            (state, _) = await log.SetMetadataAsync(metadata, first.Log.MetadataETag, cancellationToken);
-        }
-    }
-
     /// <summary>Decides a growth. False if another one from this number was decided before.</summary>
     public async Task<bool> RaiseAsync(int before, int after, CancellationToken cancellationToken) =>
         (await LogAfter(before).CreateAsync(StoredQueue.Describe(after, null), cancellationToken)).Created;

@@ -9,14 +9,10 @@ namespace CasPaxos.Orleans.Streaming;
 /// </summary>
 internal sealed partial class GrowthWatch(StreamHost host, IServiceProvider services, ILogger<GrowthWatch> logger)
 {
-    /// <summary>The first protocol version whose silos know splits.</summary>
-    private const int Protocol = 5;
-
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan GrowingInterval = TimeSpan.FromSeconds(1);
 
     private readonly QueueCounts _counts = new(host.Logs, host.Provider);
-    private readonly ProtocolGate _gate = new(services, Protocol);
     private string? _logged;
     private bool _mayGrow;
 
@@ -52,8 +48,7 @@ internal sealed partial class GrowthWatch(StreamHost host, IServiceProvider serv
             return;
         }
 
-        // A silo of 0.3 may have joined before it was locked out.
-        await _counts.LockOutAsync(cancellationToken);
+        // A silo with another setting may have just joined.
         await host.Map.RefreshAsync(cancellationToken);
         if (await FindObstacleAsync(stored, cancellationToken) is null
             && await _counts.RaiseAsync(stored, host.Options.Queues, cancellationToken))
@@ -65,7 +60,6 @@ internal sealed partial class GrowthWatch(StreamHost host, IServiceProvider serv
 
     private async Task<string?> FindObstacleAsync(int stored, CancellationToken cancellationToken) =>
         SplitRules.FindProblem(host.Provider.Name, stored, host.Options.Queues) is { } problem ? problem
-        : _gate.IsOpen == false ? "It grows when all silos are upgraded."
         : !host.Map.HaveAllSetting(host.Provider.Name, host.Options.Queues)
             ? "It grows when all silos have this setting."
         : await ClusterTurn.FindHolderAsync(host, cancellationToken) is { } holder && holder != host.Cluster

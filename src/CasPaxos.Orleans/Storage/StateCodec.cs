@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Direct.Expiry;
 using CasPaxos.Orleans.Rehearsing;
 using CasPaxos.Registers;
@@ -22,17 +21,14 @@ internal sealed partial class StateCodec : IStateChain
     private readonly Dictionary<string, StateSerializer> _byType = new(StringComparer.OrdinalIgnoreCase);
     private readonly Lazy<BinaryStates> _binary;
     private readonly Lazy<PartStore?> _parts;
-    private readonly ProtocolGate _versionGate;
     private readonly ReadBackCheck _readBack;
     private readonly ILogger _logger;
-    private int _hasToldOfOldSilo;
 
     public StateCodec(CasPaxosGrainStorageOptions options, IRegisterClient registers, IServiceProvider services)
     {
         (_options, _logger) = (options, services.GetRequiredService<ILogger<StateCodec>>());
         _binary = new(() => new BinaryStates(options.GrainStorageSerializer, services));
         _parts = new(() => PartStore.Find(registers));
-        _versionGate = new(services, Registers.Versions.ProtocolWithStateVersions);
         _readBack = new(services);
         Versions = new(services.GetServices<StateUpgrade>());
         Choose(options.BinaryGrainTypes, StateSerializer.Binary);
@@ -135,18 +131,8 @@ internal sealed partial class StateCodec : IStateChain
     public async ValueTask<byte[]> WriteAsync<T>(
         IGrainState<T> owner, string stateName, GrainId grain, string? fullName, CancellationToken stop)
     {
-        var (parts, wantsBinary) = (_parts.Value, IsBinary(grain.Type));
-        var isBinary = wantsBinary && (parts?.Formats is not { } gate || await gate.IsOpenAsync(stop));
-        var write = new StateWrite(owner, ChooseVersion(owner), wantsBinary, isBinary);
-        if (write.Version > GrainStateRecord.FirstVersion && write.Version > VersionedETag.StoredVersionOf(owner.ETag)
-            && parts?.Formats is not null && await _versionGate.WaitAsync(stop) != true)
-        {
-            throw new GrainStateUnavailableException(
-                $"The state '{stateName}' of grain {grain} cannot get version {write.Version}, because a silo is " +
-                "older than release 0.5, or has not told its version. Nothing was changed. Finish the upgrade of all " +
-                "silos, or give AddCasPaxosStateUpgrade a downgrade until then.");
-        }
-
+        var parts = _parts.Value;
+        var write = new StateWrite(owner, ChooseVersion(owner), IsBinary(grain.Type));
         GrainStateRecord record;
         try
         {
@@ -165,7 +151,7 @@ internal sealed partial class StateCodec : IStateChain
         }
 
         // A state above a limit stays unpacked, and is then refused. So no limit depends on how well it packs.
-        return record.Encode(packs: parts is { Formats.MayPack: true } && record.Length <= parts.ValueBytesMax
+        return record.Encode(packs: parts is { Packs: true } && record.Length <= parts.ValueBytesMax
             && (record.Length <= LargeValues.InlineBytes || await parts.FindRefusalAsync(stop) is null));
     }
 
@@ -188,7 +174,7 @@ internal sealed partial class StateCodec : IStateChain
 
         var record = write.IsBinary
             ? _binary.Value.Write(state, fullName: null, _binaryOwners.KeptBy(write.Owner))
-            : WriteUsual(state, write.Owner, write.WantsBinary);
+            : WriteUsual(state, write.Owner);
         return record with { Version = own.Version };
     }
 
@@ -263,22 +249,16 @@ internal sealed partial class StateCodec : IStateChain
     /// <summary>
     /// The binary serializer keeps private members, which JSON does not. So the way back is checked too.
     /// </summary>
-    private GrainStateRecord WriteUsual<T>(T? state, object owner, bool wantsBinary)
+    private GrainStateRecord WriteUsual<T>(T? state, object owner)
     {
-        if (wantsBinary && Interlocked.Exchange(ref _hasToldOfOldSilo, 1) == 0)
-        {
-            LogOldSilo();
-        }
-
-        if (wantsBinary || (_binary.IsValueCreated && _binaryOwners.Contains(owner)))
+        if (_binary.IsValueCreated && _binaryOwners.Contains(owner))
         {
             _binaryOwners.KeptBy(owner)?.RequireEmpty("it uses the Default serializer");
             if (_binary.Value.FindLossOnWayBack(state) is { } loss)
             {
                 throw new InvalidDataException(
                     $"The Default serializer would lose data that the binary one keeps. {loss} Make it keep that, " +
-                    "for example with [JsonProperty], or " +
-                    (wantsBinary ? "finish the upgrade of all silos." : "keep this grain type on Binary."));
+                    "for example with [JsonProperty], or keep this grain type on Binary.");
             }
 
             _binaryOwners.Forget(owner);
@@ -291,8 +271,4 @@ internal sealed partial class StateCodec : IStateChain
     [LoggerMessage(4005, LogLevel.Warning,
         "BinaryGrainTypes or DefaultGrainTypes names '{Name}', but this silo has no grain of that type or class.")]
     private partial void LogUnknownType(string name);
-
-    [LoggerMessage(4006, LogLevel.Warning,
-        "States get the Default serializer instead of the binary one, until all silos have release 0.4 or later.")]
-    private partial void LogOldSilo();
 }

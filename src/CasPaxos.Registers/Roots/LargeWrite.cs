@@ -79,7 +79,7 @@ internal sealed class LargeWrite(IRegisterClient registers, RegisterKey key, Can
         return (new Outcome.Unavailable($"The register has changed {RestartsMax} times during the write."), null);
     }
 
-    /// <summary>False if a value must be stored in one piece, as older silos do.</summary>
+    /// <summary>False if a value must be stored in one piece, because this client or cluster has no parts.</summary>
     private async Task<bool> UsesPartsAsync(int length)
     {
         if (_parts is null)

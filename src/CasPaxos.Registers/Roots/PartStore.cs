@@ -62,8 +62,8 @@ internal sealed class PartStore
     /// <summary>Returns true if waiting does not end a refusal of the <see cref="Gate"/>.</summary>
     public Func<bool> IsRefusalLasting { get; init; } = static () => false;
 
-    /// <summary>Null outside of silos.</summary>
-    public IFormatGate? Formats { get; init; }
+    /// <summary>True if the settings of a silo ask for <see cref="Packing"/>.</summary>
+    public bool Packs { get; init; }
 
     /// <summary>The largest value in parts that the settings allow.</summary>
     public int ValueBytesMax { get; init; } = LargeValue.BytesMax;

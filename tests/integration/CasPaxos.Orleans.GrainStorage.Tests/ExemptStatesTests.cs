@@ -95,7 +95,7 @@ public sealed class ExemptStatesTests : IDisposable
         var expiry = Silo(All).Expiry;
         await expiry.PrepareAsync(default);
 
-        var mark = await expiry.MarkAsync(_grain, "large", All, LargeValues.InlineBytes - 1, default);
+        var mark = expiry.Mark(_grain, "large", All, LargeValues.InlineBytes - 1);
 
         Assert.False(mark.IsSet);
         Assert.Matches("'large' .* no room", Assert.Single(_log.Messages));

@@ -228,14 +228,14 @@ public sealed class LargeStateTests : IDisposable
     }
 
     [Fact]
-    public async Task Beside_an_old_silo_a_state_is_stored_in_one_piece_if_it_fits_and_else_refused()
+    public async Task Without_parts_a_state_is_stored_in_one_piece_if_it_fits_and_else_refused()
     {
         var client = new RegisterClient(_client.Configuration, _silos.Registers.Acceptors, new ChangeCatalog(2 << 20));
         var gated = new Intercepted(client)
         {
             Parts = new(client, client.Parts.Registers)
             {
-                Gate = static _ => new("A silo is too old."),
+                Gate = static _ => new("Large values need listings."),
                 InlineBytesMax = static () => 2 << 20,
             },
         };
@@ -245,7 +245,7 @@ public sealed class LargeStateTests : IDisposable
             () => Make(gated).SetAsync(_grain, Large('b') + Large('b')));
 
         Assert.Equal((0, Large('a')), (await CountPartsAsync(), await _storage.TextAsync(_grain)));
-        Assert.Matches("2200... bytes is over the limit of 2097152 .*ValueBytesMax.*too old", failure.Message);
+        Assert.Matches("2200... bytes is over the limit of 2097152 .*ValueBytesMax.*listings", failure.Message);
         var fenced = await _client.WithToken(new("lock", 1)).ExecuteAsync(Key, new Change.Fence());
         Assert.IsType<Outcome.Applied>(fenced); // Although the value is over this client's limit.
     }

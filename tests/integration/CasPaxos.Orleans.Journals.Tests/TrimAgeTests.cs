@@ -75,8 +75,6 @@ internal sealed class ShiftedRegisters(IRegisterClient inner) : TimeProvider, IR
 {
     public TimeSpan Shift { get; set; }
 
-    public IFormatGate? Formats { get; init; }
-
     public TimeProvider Time => this;
 
     /// <summary>Returns events of a tally, as a silo stores them.</summary>
@@ -85,7 +83,7 @@ internal sealed class ShiftedRegisters(IRegisterClient inner) : TimeProvider, IR
 
     public Log Open(string name)
     {
-        var parts = new PartStore(inner, PartStore.Of(inner).Registers) { Formats = Formats };
+        var parts = new PartStore(inner, PartStore.Of(inner).Registers);
         var context = new LogContext(this, parts, new(), TaskScheduler.Default, Guid.NewGuid);
         return new LogClient(context, coordinator: null).GetLog(name);
     }

@@ -2,12 +2,9 @@ using System.Text;
 using CasPaxos.Logs.Tests.Backups;
 using CasPaxos.Logs.Tests.Logs;
 using CasPaxos.Orleans.EventSourcing;
-using CasPaxos.Registers.Roots;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Serialization;
-using Orleans.Storage;
 using static CasPaxos.Orleans.Journals.Tests.Tallies;
 
 namespace CasPaxos.Orleans.Journals.Tests;
@@ -280,22 +277,6 @@ public sealed class TrimTests(JournalSilos silos)
         Assert.Equal(Range(230, 10), await First.RetrieveAsync(refusal.FirstVersion, 240));
     }
 
-    [Fact]
-    public async Task Nothing_is_trimmed_while_an_old_silo_is_active()
-    {
-        var gate = new Gate();
-        var registers = new ShiftedRegisters(silos.Registers) { Formats = gate };
-        await AppendAsync(TimeSpan.Zero, Range(0, 200));
-
-        await LoadAsync(registers.Open(Log.Name));
-        await JournalSilos.SnapshotAsync(Log, 200);
-        Assert.Equal(0, (await Log.GetStateAsync())!.First);
-
-        gate.IsOpen = true;
-        await LoadAsync(registers.Open(Log.Name));
-        await FirstIsAsync(190);
-    }
-
     private static byte[] Sample() => File.ReadAllBytes(
         Checkout.PathOf("tests/integration/CasPaxos.Migration.Tests/Samples/events-format-2/snapshot"));
 
@@ -315,29 +296,6 @@ public sealed class TrimTests(JournalSilos silos)
     private async Task AppendAsync(TimeSpan ago, params int[] numbers) =>
         await new ShiftedRegisters(silos.Registers) { Shift = -ago }.Open(Log.Name)
             .AppendAsync(ShiftedRegisters.Events(numbers));
-
-    /// <summary>Does what an activation does, on a log with a gate of the test.</summary>
-    private Task LoadAsync(Log log)
-    {
-        var (services, reports) = (silos.First.Services, new EventReports(NullLogger.Instance));
-        var json = services.GetRequiredService<IGrainStorageSerializer>();
-        var clock = new AgeClock(TimeProvider.System, static () => Task.FromResult<DateTimeOffset?[]>([]));
-        var binary = services.GetRequiredService<Serializer>();
-        var options = new CasPaxosLogConsistencyOptions { GrainStorageSerializer = json, KeepEvents = 10 };
-        var build = new RunningBuild(typeof(JsonTallyGrain), typeof(Tally), typeof(Counted), options, binary);
-        return new JournalParts<Tally, Counted>(
-            log, options, binary, build, static (state, one) => state.Apply(one), clock, reports, default).Open()
-            .RefreshAsync();
-    }
-
-    private sealed class Gate : IFormatGate
-    {
-        public bool IsOpen { get; set; }
-
-        public bool MayPack => false;
-
-        public ValueTask<bool> IsOpenAsync(CancellationToken cancellationToken) => new(IsOpen);
-    }
 }
 
 /// <summary>Orleans' serializer keeps its sum, and JSON does not.</summary>

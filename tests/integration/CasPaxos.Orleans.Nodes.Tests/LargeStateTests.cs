@@ -1,10 +1,10 @@
+using System.Text;
 using CasPaxos.Grpc;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Roots;
 using CasPaxos.Roots;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Metadata;
 
 namespace CasPaxos.Orleans.Nodes.Tests;
 
@@ -57,19 +57,22 @@ public sealed class LargeStateTests
     }
 
     [Fact]
-    public async Task A_state_stays_in_one_piece_beside_an_old_silo_and_opens_after_the_limit_is_removed()
+    public async Task A_large_state_that_is_stored_in_one_piece_opens_after_the_limit_is_removed()
     {
         await using var cluster = new InProcessCluster(nodes: 2);
-        cluster.Configure = static silo => silo.Configure<CasPaxosOptions>(one => one.ValueBytesMax = 24 * Mebibyte)
-            .Services.AddSingleton<IGrainInterfacePropertiesProvider, OldSilo>();
+        cluster.Configure = static silo => silo.Configure<CasPaxosOptions>(one => one.ValueBytesMax = 24 * Mebibyte);
         await cluster.StartAsync(0, 1);
-        await Bulk(cluster.GrainsOf(0)).FillAsync('a', 20 * Mebibyte);
+        await Bulk(cluster.GrainsOf(0)).FillAsync('a', 100);
         var failure = await Assert.ThrowsAnyAsync<Exception>(
             () => Bulk(cluster.GrainsOf(0)).FillAsync('b', 25 * Mebibyte));
+
+        // Releases without parts have stored such states.
+        var registers = cluster[0].GetRequiredService<IRegisterClient>();
+        var key = new RegisterKey("grains/in-process/bulk/bulk/note");
+        var small = Encoding.Latin1.GetString(((Outcome.Applied)await registers.GetAsync(key)).Current.Payload.Span);
+        var large = small.Replace(new string('a', 100), new string('a', 20 * Mebibyte), StringComparison.Ordinal);
+        Assert.IsType<Outcome.Applied>(await registers.PutAsync(key, Encoding.Latin1.GetBytes(large)));
         Assert.Equal(0, await CountPartsAsync(cluster[0]));
-        var stored = await cluster[0].GetRequiredService<IRegisterClient>()
-            .GetAsync(new("grains/in-process/bulk/bulk/note"));
-        Assert.InRange(((Outcome.Applied)stored).Current.Payload.Length, 20 * Mebibyte, 21 * Mebibyte); // Not packed.
         await cluster.StopAsync(0, 1);
 
         // A packed text of one letter would need no parts.
@@ -124,13 +127,6 @@ public sealed class LargeStateTests
 
     private static async Task<int> CountPartsAsync(IRegisterClient registers) =>
         await PartStore.Of(registers).Registers.ListAllAsync(new ListQuery(PartKeys.Prefix)).CountAsync();
-
-    /// <summary>Gives a silo the manifest of one before protocol 4.</summary>
-    private sealed class OldSilo : IGrainInterfacePropertiesProvider
-    {
-        public void Populate(Type interfaceType, GrainInterfaceType type, Dictionary<string, string> properties) =>
-            properties.Remove(ProtocolLabelAttribute.Property);
-    }
 }
 
 /// <summary>Stores a text of one letter.</summary>

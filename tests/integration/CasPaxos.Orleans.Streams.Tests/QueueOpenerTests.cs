@@ -35,19 +35,6 @@ public sealed class QueueOpenerTests
     }
 
     [Fact]
-    public async Task The_first_queue_loses_the_number_that_the_last_release_needs_before_any_growth()
-    {
-        using var host = NewHost(_store.Connect());
-        var counts = new QueueCounts(host.Logs, First.Provider);
-        Assert.Equal("1", (await OpenAsync(host)).Queue.Log.Metadata["queues"]);
-
-        await counts.LockOutAsync(default);
-
-        Assert.False((await OpenAsync(host)).Queue.Log.Metadata.ContainsKey("queues"));
-        Assert.Equal(1, Assert.Single(await counts.ReadAsync(default)));
-    }
-
-    [Fact]
     public async Task Metadata_of_format_2_is_read_and_a_later_format_is_refused()
     {
         using var host = NewHost(_store.Connect());

@@ -34,7 +34,7 @@ internal sealed class CallExpiry(StateExpiry? expiry, AgeRule? rule)
     public async ValueTask<ExpiryMark> BeforeWriteAsync(StateCall call, byte[]? value) =>
         value is null || rule is null ? default
         : await expiry!.PrepareAsync(call.CancellationToken) is { } failure ? throw call.Unavailable(failure)
-        : await expiry.MarkAsync(call.Grain, call.StateName, rule, value.Length, call.CancellationToken);
+        : expiry.Mark(call.Grain, call.StateName, rule, value.Length);
 
     /// <inheritdoc cref="StateExpiry.SettleAsync"/>
     public async ValueTask<Outcome> SettleRepetitionAsync(StateCall call, Change repeated, Outcome outcome) =>

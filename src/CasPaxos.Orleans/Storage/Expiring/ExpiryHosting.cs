@@ -17,9 +17,6 @@ namespace CasPaxos.Orleans.Storage.Expiring;
 internal sealed partial class ExpiryHosting(IServiceProvider services, string name)
     : ILifecycleParticipant<ISiloLifecycle>, IConfigureGrainContextProvider, IConfigureGrainContext
 {
-    /// <summary>The first protocol version whose silos leave the sweep to the caretaker.</summary>
-    private const int ProtocolWithCaretaker = 6;
-
     private bool _participates;
 
     /// <summary>Null if expiry is off.</summary>
@@ -84,13 +81,12 @@ internal sealed partial class ExpiryHosting(IServiceProvider services, string na
             {
                 Health = services.GetService<HealthSources>(),
             };
-            var gate = new ProtocolGate(services, ProtocolWithCaretaker);
             var caretaker = parts.Registers.Find<HostedRegisters>()?.Caretaker;
             watch.AddJobs(
                 job => JobRunner.Of(services).Add(lifecycle, job),
                 JobPlace.Caretaker(() => _expiry.Keeper.Silo.FindShare(parts.Registers) is { } share
                     ? share.Own.Count > 0
-                    : IsSweeper(_expiry.Keeper.Silo, gate.IsOpen == true ? caretaker : null)));
+                    : IsSweeper(_expiry.Keeper.Silo, caretaker)));
         }
     }
 
@@ -110,12 +106,9 @@ internal sealed partial class ExpiryHosting(IServiceProvider services, string na
     public void Configure(IGrainContext context) =>
         context.ObservableLifecycle.AddMigrationParticipant(new Migration(_expiry!, context.GrainId));
 
-    /// <summary>
-    /// Release 0.4 sweeps on the silo with the lowest name. Beside such silos the same rule must apply, or each silo
-    /// could leave the sweep to another.
-    /// </summary>
+    /// <summary>True on the caretaker. Without one, the silo with the lowest name sweeps.</summary>
     /// <param name="silo">This silo.</param>
-    /// <param name="caretaker">Null unless all silos choose the caretaker.</param>
+    /// <param name="caretaker">Null if no host of this silo owns the registers.</param>
     public static bool IsSweeper(IExpirySilo silo, JobPlace? caretaker) =>
         caretaker?.IsHere() ?? silo.ListLive().Min(StringComparer.Ordinal) == silo.Self;
 

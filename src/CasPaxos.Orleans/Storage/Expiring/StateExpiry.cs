@@ -23,7 +23,6 @@ internal sealed class StateExpiry(
         "gives it one";
 
     private readonly ConcurrentDictionary<GrainType, string> _typeNames = [];
-    private readonly Lazy<IFormatGate?> _formats = new(() => PartStore.Find(registers)?.Formats);
 
     /// <summary>The latest pass of renewals, by team.</summary>
     private readonly Dictionary<int, Task<string?>> _passes = [];
@@ -92,8 +91,7 @@ internal sealed class StateExpiry(
     }
 
     /// <summary>Returns the mark for a new value. Call <see cref="PrepareAsync"/> first.</summary>
-    public async ValueTask<ExpiryMark> MarkAsync(
-        GrainId grain, string state, AgeRule rule, int length, CancellationToken cancellationToken)
+    public ExpiryMark Mark(GrainId grain, string state, AgeRule rule, int length)
     {
         Held.Add(grain, new(state, rule, keeper.Last!.Now), keepsStamp: true);
         if (!changes.HasRoom(length))
@@ -102,9 +100,7 @@ internal sealed class StateExpiry(
             return default;
         }
 
-        return await AllSilosReadMarksAsync(cancellationToken)
-            ? ExpiryRules.MarkOf(keeper.Settings, rule, keeper.Estimate())
-            : default;
+        return ExpiryRules.MarkOf(keeper.Settings, rule, keeper.Estimate());
     }
 
     /// <summary>Makes sure that a state which was read stays for its whole age.</summary>
@@ -126,7 +122,7 @@ internal sealed class StateExpiry(
         for (var tries = 0; read is Outcome.Applied { Current: var found } applied; tries++)
         {
             var stored = LargeValues.Open(key, found);
-            var mark = await FindRenewalAsync(stored, rule, cancellationToken);
+            var mark = FindRenewal(stored, rule);
             var register = new ListedRegister(key, found.ETag) { Fence = applied.Fence };
             var outcome = mark is { } next ? await changes.RemarkAsync(register, stored, next, cancellationToken)
                 : read;
@@ -230,16 +226,12 @@ internal sealed class StateExpiry(
     private RegisterKey KeyOf(GrainId grain, string state) =>
         GrainStateKey.Of(keeper.Settings.KeyPrefix, keeper.Settings.Service, grain, state).Register;
 
-    private async ValueTask<ExpiryMark?> FindRenewalAsync(
-        StoredValue stored, AgeRule? rule, CancellationToken cancellationToken)
+    private ExpiryMark? FindRenewal(StoredValue stored, AgeRule? rule)
     {
         var mark = stored.Exists
             ? ExpiryRules.FindRenewal(stored.Mark, keeper.Settings, rule, rule is null ? 0 : keeper.Estimate())
             : null;
-        return mark is null || stored.Mark.IsSet
-            || (changes.HasRoom(stored) && await AllSilosReadMarksAsync(cancellationToken))
-            ? mark
-            : null;
+        return mark is not null && (stored.Mark.IsSet || changes.HasRoom(stored)) ? mark : null;
     }
 
     /// <summary>A sweep may remove a stamp that is ahead of the clock, so a hold relies on no such stamp.</summary>
@@ -251,7 +243,4 @@ internal sealed class StateExpiry(
             Held.Add(grain, new(state, rule, mark.IsSet ? Math.Min(mark.Stamp, now) : now), keepsStamp: false);
         }
     }
-
-    private ValueTask<bool> AllSilosReadMarksAsync(CancellationToken cancellationToken) =>
-        _formats.Value?.IsOpenAsync(cancellationToken) ?? new(true);
 }

@@ -35,6 +35,6 @@ internal abstract class TransactionalCodec(TransactionalClass kind)
         public override object? Read(GrainStateRecord record) => codec.Read<TRecord>(record, owner: null);
 
         public override GrainStateRecord Write(object record) => codec.Write(
-            (TRecord)record, new StateWrite(new(), StateClass.Of<TRecord>().Version, false, IsBinary: false));
+            (TRecord)record, new StateWrite(new(), StateClass.Of<TRecord>().Version, IsBinary: false));
     }
 }

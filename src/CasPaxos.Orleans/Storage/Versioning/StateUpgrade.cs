@@ -11,9 +11,8 @@ internal interface IStateChain
 /// <summary>How a state is to be written.</summary>
 /// <param name="Owner">The grain's state object.</param>
 /// <param name="Version">The version to store.</param>
-/// <param name="WantsBinary">True if the settings ask for the binary serializer.</param>
-/// <param name="IsBinary">True if all silos can read it too.</param>
-internal readonly record struct StateWrite(object Owner, int Version, bool WantsBinary, bool IsBinary);
+/// <param name="IsBinary">True if the settings ask for the binary serializer.</param>
+internal readonly record struct StateWrite(object Owner, int Version, bool IsBinary);
 
 /// <summary>An application's way from one class of a state to the next, and perhaps back.</summary>
 internal abstract class StateUpgrade(Type from, Type to, bool hasDowngrade)

@@ -259,9 +259,9 @@ public sealed class LogTests
         await Assert.ThrowsAsync<ArgumentException>(() => log.AppendAsync(new(new byte[1]) { Id = Guid.NewGuid() }));
         await Assert.ThrowsAsync<ArgumentOutOfRangeException>(() => log.ReadPageAsync(-1));
         var refused = await Assert.ThrowsAsync<LogUnavailableException>(
-            () => _cluster.OpenFaulty("A silo is too old.").Log.AppendAsync(Batch("a")));
+            () => _cluster.OpenFaulty("Logs need listings.").Log.AppendAsync(Batch("a")));
 
-        Assert.Contains("too old", refused.Message);
+        Assert.Contains("need listings", refused.Message);
         Assert.Equal(0, _cluster.Acceptors[0].Counts.Accepts);
         await _cluster.Registers.PutAsync(LogKeys.Of("log"), "text"u8.ToArray());
         await Assert.ThrowsAsync<LogDamagedException>(() => log.AppendAsync(Batch("a")));

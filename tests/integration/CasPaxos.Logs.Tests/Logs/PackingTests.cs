@@ -18,7 +18,7 @@ public sealed class PackingTests
     public async Task Only_the_logs_of_silos_are_packed_and_every_reader_gets_the_same(string name, bool may, bool does)
     {
         var logs = new MemoryLogs();
-        var parts = new PartStore(logs.Registers, PartStore.Of(logs.Registers).Registers) { Formats = new Gate(may) };
+        var parts = new PartStore(logs.Registers, PartStore.Of(logs.Registers).Registers) { Packs = may };
         var context = new LogContext(logs.Registers, parts, new LogOptions(), TaskScheduler.Default, Guid.NewGuid);
         await using var client = new LogClient(context, coordinator: null);
 
@@ -62,10 +62,5 @@ public sealed class PackingTests
         }
 
         Assert.InRange(packedCount, 100, 400);
-    }
-
-    private sealed record Gate(bool MayPack) : IFormatGate
-    {
-        public ValueTask<bool> IsOpenAsync(CancellationToken cancellationToken) => new(MayPack);
     }
 }

@@ -1,6 +1,5 @@
 using CasPaxos.Orleans.Storage;
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Metadata;
 using Orleans.Storage;
 using Orleans.TestingHost;
 
@@ -13,9 +12,9 @@ public sealed class VersionedSiloTests(SharedDatabases databases)
 
     [SkippableFact]
     [Trait("Category", "Slow")]
-    public async Task A_version_is_stored_only_when_no_silo_of_protocol_5_runs()
+    public async Task A_listed_state_is_upgraded_and_gets_its_version_with_the_next_write()
     {
-        await using var cluster = await StartAsync(silos: 2, static _ => { });
+        await using var cluster = await StartAsync(static _ => { });
         var services = cluster.Silos[0].ServiceProvider;
         var storage = services.GetRequiredService<IGrainStorage>();
         var listing = services.GetRequiredService<IGrainStateLister>()
@@ -24,16 +23,10 @@ public sealed class VersionedSiloTests(SharedDatabases databases)
         var old = await listing.SingleAsync();
         var state = new GrainState<ParcelV2>(old.State, old.ETag);
 
-        var refusal = await Assert.ThrowsAsync<GrainStateUnavailableException>(WriteAsync);
-        await cluster.StopSiloAsync(cluster.Silos[1]);
-        await services.GetRequiredService<IClusterMembershipService>().Refresh();
-        await Testing.Eventually.HoldsAsync(async () => await Record.ExceptionAsync(WriteAsync) is null);
+        await storage.WriteStateAsync("s", _grain, state);
 
         var now = await listing.SingleAsync();
-        Assert.Contains("older than release 0.5", refusal.Message, StringComparison.Ordinal);
         Assert.Equal((1, 2, 3000, state.ETag), (old.StoredVersion, now.StoredVersion, now.State.Weight, now.ETag));
-
-        Task WriteAsync() => storage.WriteStateAsync("s", _grain, state);
     }
 
     [SkippableFact]
@@ -41,7 +34,7 @@ public sealed class VersionedSiloTests(SharedDatabases databases)
     public async Task The_source_of_a_move_gets_no_class_with_a_version()
     {
         await using var cluster = await StartAsync(
-            silos: 1, static options => (options.MovePhase, options.MoveFrom) = (MovePhase.Prepare, "old"));
+            static options => (options.MovePhase, options.MoveFrom) = (MovePhase.Prepare, "old"));
         var storage = cluster.Silos[0].ServiceProvider.GetRequiredService<IGrainStorage>();
         var state = new GrainState<ParcelV2>(new());
 
@@ -51,10 +44,10 @@ public sealed class VersionedSiloTests(SharedDatabases databases)
         Assert.All([read, write], static refusal => Assert.Matches("Reach phase Done", refusal.Message));
     }
 
-    private async Task<InProcessTestCluster> StartAsync(short silos, Action<CasPaxosGrainStorageOptions> configure)
+    private async Task<InProcessTestCluster> StartAsync(Action<CasPaxosGrainStorageOptions> configure)
     {
         SharedDatabases.Need();
-        var builder = new InProcessTestClusterBuilder(silos);
+        var builder = new InProcessTestClusterBuilder(1);
         builder.Options.ConfigureFileLogging = false;
         builder.ConfigureSilo((_, silo) => silo
             .AddMemoryGrainStorage("old")
@@ -63,17 +56,9 @@ public sealed class VersionedSiloTests(SharedDatabases databases)
             {
                 databases.ConnectionStrings.ToList().ForEach(options.ConnectionStrings.Add);
                 configure(options);
-            })
-            .Services.AddSingleton<IGrainPropertiesProvider, OldLabel>());
+            }));
         var cluster = builder.Build();
         await cluster.DeployAsync();
         return cluster;
-    }
-
-    /// <summary>Each silo takes the others for silos of release 0.4.</summary>
-    private sealed class OldLabel : IGrainPropertiesProvider
-    {
-        public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties) =>
-            properties[ProtocolLabelAttribute.Property] = "5";
     }
 }

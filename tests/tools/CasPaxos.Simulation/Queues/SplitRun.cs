@@ -212,7 +212,6 @@ internal sealed class SplitRun
         if (await counts.ReadAsync(CancellationToken.None) is [.., var before]
             && before * Random.Pick([2, 2, 3]) is <= Streams and var after)
         {
-            await counts.LockOutAsync(CancellationToken.None);
             await counts.RaiseAsync(before, after, CancellationToken.None);
         }
     }
