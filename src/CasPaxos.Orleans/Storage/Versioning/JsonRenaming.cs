@@ -13,27 +13,13 @@ internal sealed class JsonRenaming(string present, string stored)
 {
     private readonly Regex _present = PatternOf(present);
     private readonly Regex _stored = PatternOf(stored);
-    private volatile bool _hasReadStored;
-
-    /// <summary>True to write the present name until a payload with the stored one has been read.</summary>
-    public bool NeedsEvidence { get; init; }
 
     public static bool IsName(string text) =>
         text.Length > 0 && text.All(static one => char.IsLetterOrDigit(one) || one is '.' or '_' or '+' or '`');
 
-    public ReadOnlyMemory<byte> ToPresent(ReadOnlyMemory<byte> payload)
-    {
-        var renamed = Replace(payload, _stored, present);
-        if (NeedsEvidence && !_hasReadStored && !renamed.Span.SequenceEqual(payload.Span))
-        {
-            _hasReadStored = true;
-        }
+    public ReadOnlyMemory<byte> ToPresent(ReadOnlyMemory<byte> payload) => Replace(payload, _stored, present);
 
-        return renamed;
-    }
-
-    public ReadOnlyMemory<byte> ToStored(ReadOnlyMemory<byte> payload) =>
-        NeedsEvidence && !_hasReadStored ? payload : Replace(payload, _present, stored);
+    public ReadOnlyMemory<byte> ToStored(ReadOnlyMemory<byte> payload) => Replace(payload, _present, stored);
 
     /// <summary>Matches the whole name, also as a type argument or as the element of an array.</summary>
     private static Regex PatternOf(string name) => new($@"(?<=^|\[){Regex.Escape(name)}(?=$|[,+\[\]])");

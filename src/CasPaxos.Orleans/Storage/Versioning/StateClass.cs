@@ -11,8 +11,7 @@ internal sealed class StateClass
 
     private StateClass(Type type)
     {
-        var inner = TransactionalClass.StateOf(type);
-        type = inner ?? type; // Orleans' record has the version of the states in it.
+        type = TransactionalClass.StateOf(type) ?? type; // Orleans' record has the version of the states in it.
         var declared = type.GetCustomAttribute<StateVersionAttribute>();
         Version = declared?.Version ?? GrainStateRecord.FirstVersion;
         IsDeclared = declared is not null;
@@ -20,12 +19,7 @@ internal sealed class StateClass
         Problem = FindProblem(type, declared);
         if (declared?.StoredName is { } name)
         {
-            Renaming = new((type.IsGenericType ? type.GetGenericTypeDefinition() : type).FullName!, name.Trim())
-            {
-                // Release 0.5 ignores the name in such a record, so its silos need the present one. It refuses higher
-                // versions, and cannot have worked with records that have the stored name.
-                NeedsEvidence = inner is not null && IsFirst,
-            };
+            Renaming = new((type.IsGenericType ? type.GetGenericTypeDefinition() : type).FullName!, name.Trim());
         }
     }
 

@@ -88,15 +88,14 @@ public sealed class TransactionalVersionTests
     }
 
     [Fact]
-    public async Task A_class_whose_records_never_had_its_stored_name_stays_readable_for_release_0_5()
+    public async Task A_class_of_version_1_is_written_under_its_stored_name_from_the_start()
     {
         await WriteAsync(Build.Plain, RecordOf(new LaterParcel()));
-        await RewriteAsync<LaterParcel>(Build.Plain);
 
         var stored = await StateVersionTests.ReadStoredAsync(_registers, _grain);
 
         var json = Encoding.UTF8.GetString(GrainStateRecord.Parse(new("k"), stored).Payload.Span);
-        Assert.DoesNotContain("Former.Parcel", json, StringComparison.Ordinal);
+        Assert.Contains("Former.Parcel", json, StringComparison.Ordinal);
     }
 
     [Fact]
