@@ -21,14 +21,13 @@ internal sealed class AnnouncedStarts(QueueCache cache)
             _waiting.Remove((_arrivals.Dequeue().Stream, oldest.Subscription));
         }
 
-        var starts = page.Starts ?? [.. page.Subscribed.Select(SubscriptionStart.Unknown)];
-        foreach (var start in starts.OrderBy(static start => start.IsActive))
+        foreach (var start in page.Starts.OrderBy(static start => start.IsActive))
         {
             _waiting[(start.Stream, start.Subscription)] = start;
             _arrivals.Enqueue((cache.Time.GetTimestamp(), start.Stream, start.Subscription));
         }
 
-        foreach (var stream in starts.Select(static start => start.Stream).Distinct())
+        foreach (var stream in page.Starts.Select(static start => start.Stream).Distinct())
         {
             cache.Peek(stream)?.Cursors.ForEach(Apply);
         }

@@ -17,12 +17,12 @@ internal sealed class Checkpoint(QueueProgress opened)
     public long Aged { get; private set; } = long.MinValue;
 
     public QueueProgress Progress { get; private set; } =
-        opened with { Passed = Math.Max(opened.Passed, opened.Delivered), Behind = opened.Behind ?? [] };
+        opened with { Passed = Math.Max(opened.Passed, opened.Delivered) };
 
     /// <summary>Returns the index below which no consumer of a stream needs an entry, except for a replay.</summary>
     public long SettledOf(StreamId stream) => Math.Max(
         Progress.Delivered,
-        Progress.Behind!.Where(one => one.Stream == stream).Min(static one => (long?)one.Index) ?? Progress.Passed);
+        Progress.Behind.Where(one => one.Stream == stream).Min(static one => (long?)one.Index) ?? Progress.Passed);
 
     /// <summary>Raises <see cref="Aged"/>. A slow consumer falls behind without waiting long at any entry.</summary>
     public void Age(long next, TimeProvider time, TimeSpan patience)

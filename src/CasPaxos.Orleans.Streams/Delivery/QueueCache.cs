@@ -107,12 +107,12 @@ internal sealed class QueueCache(StreamHost host, QueueName name, IQueueGrain qu
     public void Open(QueueProgress stored)
     {
         // The agent cannot be shown such a stream. Its entries are read again, and become dead letters.
-        var canSkip = stored.Behind?.All(lag => host.Implicit?.FindProblem(lag.Stream) is null) ?? false;
+        var canSkip = stored.Behind.All(lag => host.Implicit?.FindProblem(lag.Stream) is null);
         var replaying = _streams.Values.SelectMany(static stream => stream.Cursors)
             .Where(cursor => cursor.Pending < Progress.Delivered).ToHashSet();
-        _checkpoint = new Checkpoint(canSkip ? stored : stored with { Passed = stored.Delivered, Behind = null });
+        _checkpoint = new Checkpoint(canSkip ? stored : stored with { Passed = stored.Delivered, Behind = [] });
         _otherFloor = _next = _end = Progress.Passed;
-        (Numbering, Pages) = (new Numbering(stored.Numbering ?? Numbering.Text), new SharedPages(queue));
+        (Numbering, Pages) = (new Numbering(stored.Numbering), new SharedPages(queue));
         (IsOpen, IsFull) = (true, false);
         _floors.Clear();
         foreach (var stream in _streams.Values)
@@ -121,7 +121,7 @@ internal sealed class QueueCache(StreamHost host, QueueName name, IQueueGrain qu
         }
 
         foreach (var lag in stored.Replays.Select(static one => new StreamLag(one.Stream, one.Index, 0))
-            .Concat(Progress.Behind!).Where(lag => host.Implicit?.FindProblem(lag.Stream) is null))
+            .Concat(Progress.Behind).Where(lag => host.Implicit?.FindProblem(lag.Stream) is null))
         {
             Touch(Find(lag.Stream)).Resume(lag);
         }
@@ -137,8 +137,7 @@ internal sealed class QueueCache(StreamHost host, QueueName name, IQueueGrain qu
     public void Close() => IsOpen = false;
 
     /// <summary>False if the log was replaced or split between the opening of this cache and a page.</summary>
-    public bool Fits(QueuePage page) =>
-        (page.Numbering ?? Numbering.Text) == Numbering.Text && page.Queues == Progress.Queues;
+    public bool Fits(QueuePage page) => page.Numbering == Numbering.Text && page.Queues == Progress.Queues;
 
     public bool Delivers(StreamId stream) => IsOpen && Owns(stream);
 

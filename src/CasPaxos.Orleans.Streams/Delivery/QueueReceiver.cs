@@ -40,7 +40,7 @@ internal sealed class QueueReceiver(QueueCache cache, Action<Predicate<StreamId>
 
     /// <summary>A report lists all streams that are behind, so a long one is made less often.</summary>
     private bool IsReportDue =>
-        cache.Time.GetElapsedTime(_reportedAt) >= ReportInterval * (1 + (cache.Progress.Behind!.Length / 20_000));
+        cache.Time.GetElapsedTime(_reportedAt) >= ReportInterval * (1 + (cache.Progress.Behind.Length / 20_000));
 
     public Task Initialize(TimeSpan timeout) => Task.CompletedTask;
 

@@ -78,7 +78,7 @@ internal static class SplitRules
             delivered.Index, [.. progress.Replays.Select(one => one with { Index = one.Index + shift })])
         {
             Passed = Math.Max(progress.Passed, progress.Delivered) + shift,
-            Behind = [.. (progress.Behind ?? []).Select(one => one with { Index = one.Index + shift })],
+            Behind = [.. progress.Behind.Select(one => one with { Index = one.Index + shift })],
         });
         var numbering = QueueHistories.NumberingOf(parent.Log)
             .Fork(split.End.Index, begin.Index, QueueHistories.NumberAbove(heir?.Log, now));

@@ -115,7 +115,6 @@ public static class CasPaxosStreamExtensions
         GrainPresence.AddTo(services);
         OrleansCheck.AddTo(services);
         FilterBypass.AddTo(services);
-        builder.AddGrainExtension<ISubscriberTurn, SubscriberTurn>();
         services.AddPlacementDirector<QueuePlacement, QueuePlacementDirector>();
         RequiredGrains.AddTo(services, typeof(QueueGrain));
         services.AddFallbackGrainStorage(ProviderConstants.DEFAULT_PUBSUB_PROVIDER_NAME);

@@ -50,7 +50,10 @@ internal sealed partial class StartAnnouncement(
         }
     }
 
-    /// <summary>Returns the notice for a call that subscribes; null if a silo before 0.8 has made it.</summary>
+    /// <summary>
+    /// Returns the notice for a call that subscribes. Null if a grain's own call lacks the <see cref="Key"/>, as it
+    /// does after a call filter has cleared the request context.
+    /// </summary>
     public static SubscriptionStart? Receive(IIncomingGrainCallContext call, StreamHost host, StreamId stream)
     {
         var (isAnnounced, grain) = (RequestContext.Remove(Key), FindGrain(call));

@@ -4,7 +4,6 @@ using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Filters;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Core;
-using Orleans.Serialization.Invocation;
 using Rendezvous = CasPaxos.Orleans.OrleansInternals.Subscriptions;
 
 namespace CasPaxos.Orleans.Streaming;
@@ -28,13 +27,6 @@ internal sealed class StreamCallFilter(IServiceProvider services, StartAnnouncem
 
     public Task Invoke(IIncomingGrainCallContext context)
     {
-        if (context.Request.GetInterfaceType() == typeof(ISubscriberTurn) && !GrainCallers.IsClient(context.SourceId))
-        {
-            // The turn has come. Further on, the call would meet the subscriber itself, if that is a call filter.
-            context.Response = Response.Completed;
-            return Task.CompletedTask;
-        }
-
         var type = context.TargetId.Type;
         return type == QueueMap.QueueType ? GrainCallers.IsClient(context.SourceId) ? PublishAsync(context)
                 : context.Invoke()

@@ -38,14 +38,14 @@ internal interface IQueueGrain : IGrainWithIntegerCompoundKey
 
     /// <summary>Tells the receiver that a stream has a new subscriber, which may want a replay.</summary>
     /// <param name="stream">The stream.</param>
-    /// <param name="start">Null from a silo before 0.8.</param>
+    /// <param name="start">Null if it is not known, so that the subscribers have to be asked.</param>
     [Alias("Subscribed")]
     Task SubscribedAsync(StreamId stream, SubscriptionStart? start);
 }
 
 /// <summary>Where a new subscriber has asked to begin.</summary>
 /// <param name="Stream">Its stream.</param>
-/// <param name="Subscription">Empty if a silo before 0.8 has left all subscribers of the stream to be asked.</param>
+/// <param name="Subscription">Empty if all subscribers of the stream have to be asked.</param>
 [GenerateSerializer, Immutable, Alias("caspaxos.SubscriptionStart")]
 internal sealed record SubscriptionStart([property: Id(0)] StreamId Stream, [property: Id(1)] Guid Subscription)
 {
@@ -71,14 +71,14 @@ internal sealed record SubscriptionStart([property: Id(0)] StreamId Stream, [pro
 }
 
 /// <summary>The settings that producers need.</summary>
-/// <param name="Queues">The current number of queues. Clients of 0.3 send each event straight to one of these.</param>
+/// <param name="Queues">The current number of queues.</param>
 /// <param name="EventBytesMax">See the options.</param>
 /// <param name="PublishTimeout">See the options.</param>
 [GenerateSerializer, Immutable, Alias("caspaxos.ProviderLimits")]
 internal sealed record ProviderLimits(
     [property: Id(0)] int Queues, [property: Id(1)] int EventBytesMax, [property: Id(2)] TimeSpan PublishTimeout)
 {
-    /// <summary>The number of queues before the first growth. 0 from a silo of 0.3.</summary>
+    /// <summary>The number of queues before the first growth.</summary>
     [Id(3)]
     public int FirstQueues { get; init; }
 
@@ -91,7 +91,7 @@ internal sealed record ProviderLimits(
         };
 
     /// <summary>Returns the queue that a stream had at first. Its splits lead to the current one.</summary>
-    public int FirstQueueOf(StreamId stream) => EventRecord.QueueOf(stream, FirstQueues > 0 ? FirstQueues : Queues);
+    public int FirstQueueOf(StreamId stream) => EventRecord.QueueOf(stream, FirstQueues);
 
     /// <summary>Says why a record is too large; null if it is not.</summary>
     public string? FindExcess(StreamId stream, int bytes) => bytes <= EventBytesMax ? null
@@ -132,17 +132,17 @@ internal sealed record AppendReply([property: Id(0)] Guid Session, [property: Id
 [GenerateSerializer, Immutable, Alias("caspaxos.QueueProgress")]
 internal sealed record QueueProgress([property: Id(0)] long Delivered, [property: Id(1)] Replay[] Replays)
 {
-    /// <summary>The same as the checkpoint, except for the streams that are behind. 0 from a silo of 0.3.</summary>
+    /// <summary>The same as the checkpoint, except for the streams that are behind.</summary>
     [Id(2)]
     public long Passed { get; init; }
 
-    /// <summary>The streams with a consumer below <see cref="Passed"/>. Null from a silo of 0.3.</summary>
+    /// <summary>The streams with a consumer below <see cref="Passed"/>.</summary>
     [Id(3)]
-    public StreamLag[]? Behind { get; init; }
+    public StreamLag[] Behind { get; init; } = [];
 
-    /// <summary>Names the history of the log to which the indexes belong. Null from a silo of 0.3.</summary>
+    /// <summary>Names the history of the log to which the indexes belong.</summary>
     [Id(4)]
-    public string? Numbering { get; init; }
+    public string Numbering { get; init; } = "";
 
     /// <summary>The queue delivers the streams that it has among so many; 0 if it has no others' entries.</summary>
     [Id(5)]
@@ -178,19 +178,19 @@ internal sealed record QueuePage(
     [Id(4)]
     public long Delivered { get; init; }
 
-    /// <summary>For the receiver: the second checkpoint that the queue knows. Null from a silo of 0.3.</summary>
+    /// <summary>For the receiver: the second checkpoint that the queue knows. Null in other pages.</summary>
     [Id(5)]
     public long? Passed { get; init; }
 
-    /// <summary>Names the history of the log. Null from a silo of 0.3.</summary>
+    /// <summary>Names the history of the log.</summary>
     [Id(6)]
-    public string? Numbering { get; init; }
+    public string Numbering { get; init; } = "";
 
     /// <inheritdoc cref="QueueProgress.Queues"/>
     [Id(7)]
     public int Queues { get; init; }
 
-    /// <summary>For the receiver: the starts that new subscribers have named. Null from a silo before 0.8.</summary>
+    /// <summary>For the receiver: the starts that new subscribers have named.</summary>
     [Id(8)]
-    public SubscriptionStart[]? Starts { get; init; }
+    public SubscriptionStart[] Starts { get; init; } = [];
 }

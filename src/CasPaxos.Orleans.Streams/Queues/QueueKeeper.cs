@@ -46,7 +46,7 @@ internal sealed class QueueKeeper(StreamHost host, StoredQueue opened, QueueLog 
     public async Task AdvanceAsync(QueueProgress progress)
     {
         // An agent may still report on a log that was replaced.
-        if ((progress.Numbering ?? log.Numbering.Text) == log.Numbering.Text
+        if (progress.Numbering == log.Numbering.Text
             && progress.Delivered >= Progress.Delivered
             && Math.Max(progress.Delivered, progress.Passed) <= log.State.Next)
         {
@@ -262,16 +262,9 @@ internal sealed class QueueKeeper(StreamHost host, StoredQueue opened, QueueLog 
         var passedOffset = passed == progress.Delivered ? offset : await log.FindOffsetAsync(passed);
         if (progress.Delivered >= Progress.Delivered)
         {
-            var behind = progress.Behind ?? [];
-            Progress = progress with
-            {
-                Passed = passed,
-                Behind = behind,
-                Numbering = log.Numbering.Text,
-                Queues = log.Queues,
-            };
+            Progress = progress with { Passed = passed, Queues = log.Queues, Numbering = log.Numbering.Text };
             (DeliveredOffset, _passedOffset) = (offset, passedOffset);
-            _behind = behind.ToDictionary(static lag => lag.Stream, static lag => lag.Bytes);
+            _behind = progress.Behind.ToDictionary(static lag => lag.Stream, static lag => lag.Bytes);
             log.Forget(passed, all: false);
         }
     }

@@ -62,8 +62,8 @@ internal sealed class QueueMap(
     /// <param name="queuesMin">The caller may know of a growth that this silo has not read yet.</param>
     public SiloAddress[] Assign(string provider, int queuesMin = 0)
     {
-        // The number decides the shares. Silos of 0.3, and those without the provider, see only the settings, so all
-        // take that of the first silo, even if the provider has not grown to it yet.
+        // The number decides the shares. Silos without the provider see only the settings, so all take that of the
+        // first silo, even if the provider has not grown to it yet.
         var silos = FindSilos(provider);
         var queues = Math.Max(_queues.GetValueOrDefault(provider), silos.FirstOrDefault().Queues);
         return Assign(

@@ -12,8 +12,8 @@ internal static class StoredProgress
     public const string PassedKey = "passed";
 
     /// <summary>
-    /// Ends the replays while the second checkpoint is valid. A silo of 0.3 keeps that checkpoint, although it may
-    /// start a replay below it. But it writes the replays again within a second, without this.
+    /// Ends the replays while the second checkpoint is valid. Metadata that release 0.3 has stored may have such a
+    /// checkpoint above a replay, and then lacks this.
     /// </summary>
     private const char Seal = ' ';
 
@@ -34,7 +34,6 @@ internal static class StoredProgress
         var progress = new QueueProgress(queue.Delivered, replays)
         {
             Passed = queue.Delivered,
-            Behind = [],
             Numbering = QueueHistories.NumberingOf(queue.Log).Text,
         };
         if (!queue.Log.Metadata.GetValueOrDefault(StoredQueue.ReplaysKey, "").EndsWith(Seal)
@@ -69,7 +68,7 @@ internal static class StoredProgress
     /// <summary>Returns nothing if the list is too long. A part of it would skip events of other streams.</summary>
     private static string WritePassed(QueueProgress progress)
     {
-        if (progress.Passed <= progress.Delivered || progress.Behind!.Length > BehindBytesMax / LagBytesMin)
+        if (progress.Passed <= progress.Delivered || progress.Behind.Length > BehindBytesMax / LagBytesMin)
         {
             return "";
         }

@@ -83,16 +83,6 @@ public sealed class CallFilterTests(CallFilterTests.Filtered cluster) : IClassFi
         Assert.Equal([1], await inbox.WaitForAsync(1));
     }
 
-    [Fact]
-    public async Task A_subscriber_that_is_a_filter_does_not_see_the_wait_for_its_turn()
-    {
-        await using var silo = await new SingleSilo(new TestStore.Memory()).StartAsync();
-
-        var call = silo.Client.GetGrain<IRefusingGrain>(0).AsReference<ISubscriberTurn>().WaitAsync();
-
-        Assert.Null(await Record.ExceptionAsync(() => call));
-    }
-
     /// <summary>A filter without the mark would silently miss the internal calls, and so would its checks.</summary>
     [Fact]
     public void Each_filter_of_the_libraries_is_marked_as_our_own()
@@ -165,11 +155,4 @@ public sealed class CallFilterTests(CallFilterTests.Filtered cluster) : IClassFi
                 ? context.Invoke()
                 : throw new UnauthorizedAccessException("No token.");
     }
-}
-
-public interface IRefusingGrain : IGrainWithIntegerKey;
-
-public sealed class RefusingGrain : Grain, IRefusingGrain, IIncomingGrainCallFilter
-{
-    public Task Invoke(IIncomingGrainCallContext context) => throw new UnauthorizedAccessException("No user.");
 }

@@ -186,11 +186,11 @@ public sealed class IdleSubscriberTests
     }
 
     [Fact]
-    public async Task A_replay_begins_if_an_older_silo_reports_the_subscription_without_its_start()
+    public async Task A_replay_begins_if_the_subscription_is_reported_without_its_start()
     {
         await using var silo = await new SingleSilo(new TestStore.Memory())
         {
-            Silo = static builder => builder.AddOutgoingGrainCallFilter<OlderSilo>(),
+            Silo = static builder => builder.AddOutgoingGrainCallFilter<WithoutStart>(),
         }.StartAsync();
         var visit = new Visit(Start.Token);
         await silo.PublishAsync(visit.Stream, 0, 2);
@@ -251,8 +251,8 @@ public sealed class IdleSubscriberTests
         await Task.Delay(1000);
     }
 
-    /// <summary>Such a silo neither announces a start, nor says that it will.</summary>
-    private sealed class OlderSilo : IOutgoingGrainCallFilter, IOwnCallFilter
+    /// <summary>The queue then gets no start, and no word that one will come.</summary>
+    private sealed class WithoutStart : IOutgoingGrainCallFilter, IOwnCallFilter
     {
         public Task Invoke(IOutgoingGrainCallContext context)
         {

@@ -53,7 +53,7 @@ public sealed class SecondCheckpointTests
         checkpoint.Advance(1_000_000, [.. indexes.Select(index => (new StreamLag(stream, index, 1), true))]);
 
         Assert.Equal(Checkpoint.BehindMax, checkpoint.Progress.Passed);
-        Assert.Equal(Checkpoint.BehindMax, checkpoint.Progress.Behind!.Length);
+        Assert.Equal(Checkpoint.BehindMax, checkpoint.Progress.Behind.Length);
     }
 
     private static long PassedOf(LogState state) => StoredProgress.Read(new StoredQueue(default, state)).Passed;

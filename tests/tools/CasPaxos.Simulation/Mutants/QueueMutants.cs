@@ -52,7 +52,7 @@ internal static class QueueMutants
         new(
             "stream-forgets-who-is-behind",
             "An agent begins at the second checkpoint, without the streams that it has passed.",
-            new Patch(Cache, ".Concat(Progress.Behind!)", "")),
+            new Patch(Cache, ".Concat(Progress.Behind)", "")),
         new(
             "stream-token-skips-backlog",
             "A consumer's token skips to the second checkpoint although its stream is behind.",
@@ -67,7 +67,7 @@ internal static class QueueMutants
         new(
             "stream-cache-outlives-import",
             "An agent keeps its positions after the log was replaced.",
-            new Patch(Cache, "(page.Numbering ?? Numbering.Text) == Numbering.Text", "true")),
+            new Patch(Cache, "page.Numbering == Numbering.Text", "true")),
         new(
             "stream-reuses-numbers",
             "After an import, new events get the tokens of undone ones.",
@@ -75,7 +75,7 @@ internal static class QueueMutants
         new(
             "stream-takes-stale-report",
             "A queue takes its checkpoint from an agent that has read the replaced log.",
-            new Patch(Keeper, "(progress.Numbering ?? log.Numbering.Text) == log.Numbering.Text", "true")),
+            new Patch(Keeper, "progress.Numbering == log.Numbering.Text", "true")),
         new(
             "stream-writer-outlives-import",
             "A queue reads from a replaced log, and stores its checkpoint there.",

@@ -18,7 +18,7 @@ internal static class SplitMutants
         Of(
             "stream-heir-forgets-laggards",
             "A new queue takes the second checkpoint of its parent without the streams that are behind.",
-            new Patch(Rules, "(progress.Behind ?? [])", "Array.Empty<StreamLag>()")),
+            new Patch(Rules, "progress.Behind", "Array.Empty<StreamLag>()")),
         Of(
             "stream-heir-drops-own-events",
             "A queue that inherits again, after an import, drops its own undelivered entries.",
