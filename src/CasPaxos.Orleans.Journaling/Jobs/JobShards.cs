@@ -25,7 +25,7 @@ internal sealed class JobShards(
     private const string Version = OrleansInternals.Jobs.MembershipVersionProperty;
     private const string Poisoned = OrleansInternals.Jobs.PoisonedProperty;
 
-    /// <summary>Release 0.3 neither writes nor reads this property.</summary>
+    /// <summary>Shards that release 0.3 has stored lack this property. Any cluster may take them.</summary>
     private const string Cluster = "CasPaxosClusterId";
 
     public IJournalStorage CreateStorage(JournalId journalId)
@@ -154,7 +154,7 @@ internal sealed class JobShards(
     {
         if (shard.GetValueOrDefault(Cluster) is not { } cluster)
         {
-            return OwnerOf(shard) is { } owner && await others.RunsAsync(owner, cancellationToken);
+            return false;
         }
 
         return running.TryGetValue(cluster, out var runs)

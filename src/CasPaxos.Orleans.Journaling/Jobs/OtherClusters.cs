@@ -14,17 +14,10 @@ internal sealed partial class OtherClusters(
 {
     private static readonly TimeSpan FarewellMax = TimeSpan.FromSeconds(5);
 
-    private readonly Lazy<OlderOwners?> _older = new(
-        () => services.GetService<IServiceMembership>() is { } membership ? new(membership) : null);
-
     private JobLoop? _job;
     private int _isSearchDue;
 
     public ClusterPulse Pulse => pulse;
-
-    /// <summary>False also if there is no way to know: fencing then keeps the jobs, but some may run twice.</summary>
-    public async Task<bool> RunsAsync(SiloAddress olderOwner, CancellationToken cancellationToken) =>
-        _older.Value is { } older && await older.RunsAsync(olderOwner, cancellationToken);
 
     /// <summary>Makes Orleans search for shards again within a period.</summary>
     public void SearchAgain() => Volatile.Write(ref _isSearchDue, 1);
@@ -83,37 +76,20 @@ internal sealed partial class OtherClusters(
 
     private async Task RunAsync(ShardSearch? search, CancellationToken stop)
     {
-        try
-        {
-            await LookAsync(stop);
-            if (Interlocked.Exchange(ref _isSearchDue, 0) == 1)
-            {
-                search?.Request();
-            }
-        }
-        catch
-        {
-            _older.Value?.Restart();
-            throw;
-        }
-    }
-
-    private async Task LookAsync(CancellationToken stop)
-    {
         foreach (var cluster in await pulse.LookAsync(stop))
         {
             LogEnded(cluster);
             SearchAgain();
         }
 
-        if (_older.Value is { } older && await older.LookAsync(stop))
+        if (await restores.HasEndedAsync(stop))
         {
             SearchAgain();
         }
 
-        if (await restores.HasEndedAsync(stop))
+        if (Interlocked.Exchange(ref _isSearchDue, 0) == 1)
         {
-            SearchAgain();
+            search?.Request();
         }
     }
 

@@ -26,9 +26,9 @@ internal static class SiloProgram
 
     public static async Task Main(string[] arguments)
     {
-        if (arguments is [Deployments.JobHandOverTests.Argument, var node, var serviceId, var isOlder])
+        if (arguments is [Deployments.JobHandOverTests.Argument, var node, var serviceId])
         {
-            await Deployments.JobHandOverTests.RunBlueAsync(node, serviceId, bool.Parse(isOlder));
+            await Deployments.JobHandOverTests.RunBlueAsync(node, serviceId);
             return;
         }
 

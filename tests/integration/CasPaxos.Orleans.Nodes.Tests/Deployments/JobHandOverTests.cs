@@ -13,14 +13,12 @@ public sealed class JobHandOverTests(SharedNode node) : IClassFixture<SharedNode
 
     private readonly string _service = $"service-{Guid.NewGuid():N}";
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_second_cluster_gets_the_jobs_only_when_the_first_has_stopped(bool isOfOlderRelease)
+    [Fact]
+    public async Task A_second_cluster_gets_the_jobs_only_when_the_first_has_stopped()
     {
         await using var blue = await node.StartAsync(_service, "blue");
         var job = await blue.Grain<IChoreGrain>().ScheduleAsync("green");
-        await MarkShardAsync(blue, isOfOlderRelease);
+        Assert.Single(await ListShardsAsync(blue));
 
         await using var green = await node.StartAsync(_service, "green");
 
@@ -37,20 +35,16 @@ public sealed class JobHandOverTests(SharedNode node) : IClassFixture<SharedNode
 
     [Fact]
     [Trait("Category", "Slow")]
-    public Task The_jobs_of_a_cluster_that_was_killed_run_in_the_other() => Task.WhenAll(
-        KillAsync(_service, isOfOlderRelease: false), KillAsync($"{_service}-old", isOfOlderRelease: true));
-
-    private async Task KillAsync(string serviceId, bool isOfOlderRelease)
+    public async Task The_jobs_of_a_cluster_that_was_killed_run_in_the_other()
     {
         var log = Path.GetTempFileName();
         await using var blue = new LoggedProcess(
             log,
-            ["dotnet", "exec", typeof(SiloProgram).Assembly.Location, Argument, node.Address, serviceId,
-                $"{isOfOlderRelease}"],
+            ["dotnet", "exec", typeof(SiloProgram).Assembly.Location, Argument, node.Address, _service],
             new Dictionary<string, string>());
         blue.Start();
         await Eventually.ReachedAsync(() => Task.FromResult(blue.ReadLog()), text => text.Contains(SiloProgram.Ready));
-        await using var green = await node.StartAsync(serviceId, "green");
+        await using var green = await node.StartAsync(_service, "green");
         await Task.Delay(TimeSpan.FromSeconds(26)); // Longer than the silence after which a cluster counts as ended.
         Assert.False(green.HasRun("green"));
 
@@ -61,21 +55,13 @@ public sealed class JobHandOverTests(SharedNode node) : IClassFixture<SharedNode
     }
 
     /// <summary>A silo with a pending job, which runs until it is killed.</summary>
-    internal static async Task RunBlueAsync(string node, string serviceId, bool isOfOlderRelease)
+    internal static async Task RunBlueAsync(string node, string serviceId)
     {
         var blue = await SharedNode.StartAsync(node, serviceId, "blue");
         await blue.Grain<IChoreGrain>().ScheduleAsync("green");
-        await MarkShardAsync(blue, isOfOlderRelease);
+        Assert.Single(await ListShardsAsync(blue));
         Console.WriteLine(SiloProgram.Ready);
         await Task.Delay(Timeout.Infinite);
-    }
-
-    /// <remarks>Release 0.3 stored the same shards, but without the id of their cluster.</remarks>
-    private static async Task MarkShardAsync(Deployment silo, bool isOfOlderRelease)
-    {
-        var shard = Assert.Single(await ListShardsAsync(silo));
-        await silo.Get<IJournalStorageProvider>().CreateStorage(shard)
-            .UpdateMetadataAsync(remove: isOfOlderRelease ? ["CasPaxosClusterId"] : []);
     }
 
     private static ValueTask<List<JournalId>> ListShardsAsync(Deployment silo) => silo.Get<IJournalStorageCatalog>()
