@@ -44,7 +44,7 @@ internal sealed class NodeGateways(SiloNode node, IServiceProvider services)
         OrleansIds asked, ClusterOptions own, CancellationToken cancellationToken)
     {
         var tables = services.GetService<ServiceMembership>()
-            ?? new(services.GetRequiredService<RegisterHost>().Registers, own, Deadline.SilenceMax);
+            ?? new(services.GetRequiredService<RegisterHost>().Registers, Deadline.SilenceMax);
         return await tables.ReadGatewaysAsync(asked.ServiceId, asked.ClusterId, cancellationToken) is [_, ..] found
             ? found
             : await tables.ReadGatewaysAsync(own.ServiceId, asked.ClusterId, cancellationToken);

@@ -48,8 +48,6 @@ public static class CasPaxosClusteringExtensions
         AddOptions(builder.Services, configure);
         ProviderHosts.AddTo(builder.Services);
         builder.Services.AddSingleton(Connect);
-        builder.Services.AddSingleton<IServiceMembership>(
-            static services => services.GetRequiredService<ServiceMembership>());
         builder.Services.AddSingleton(Make);
         FailoverHosting.AddToSilo(builder.Services);
         CallerZonePlacement.AddTo(builder.Services);
@@ -127,7 +125,6 @@ public static class CasPaxosClusteringExtensions
         return new ServiceMembership(
             services.GetService<INodeSlots>()?.ConnectMembership(own)
                 ?? services.GetRequiredService<ProviderHosts>().Connect(own),
-            cluster,
             options.TimeLimit)
         {
             StoredHeartbeatPeriod = membership.IAmAliveTablePublishTimeout,
