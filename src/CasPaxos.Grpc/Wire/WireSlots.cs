@@ -42,7 +42,7 @@ internal static class WireSlots
             HowToClear = facts.HowToClear,
             Identity = facts.Identity?.ToWire(),
             Zone = facts.Zone ?? "",
-            KnowsWeights = facts.KnowsWeights,
+            KnowsWeights = true, // Release 0.8 refuses weights without it.
             Offer = facts.Offer is { } offer
                 ? new Offer
                 {
@@ -74,7 +74,6 @@ internal static class WireSlots
         HowToClear = description.HowToClear,
         Identity = description.Identity?.ToIdentity(),
         Zone = NullIfEmpty(description.Zone),
-        KnowsWeights = description.KnowsWeights,
         SilosKnowWeights = description.HasSilosKnowWeights ? description.SilosKnowWeights : null,
         Offer = description.Offer is { } offer
             ? new StoreOffer(offer.ClusterId.ToGuid("The cluster's id"), offer.IsSpare, offer.FreeBytes)

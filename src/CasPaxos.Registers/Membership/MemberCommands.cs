@@ -68,7 +68,7 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
             CheckStaysChangeable(planned.Configuration.Changing);
             await CheckMembersAsync(planned.Configuration.Changing, change.AllowDegraded, cancellationToken);
             await new WeightChange(registers, options)
-                .CheckAsync(now.Configuration, planned.Configuration, change, joining?.Facts, cancellationToken);
+                .CheckAsync(now.Configuration, planned.Configuration, change, cancellationToken);
             var silos = new SiloCheck(registers, options);
             await silos.AskDirectlyAsync(joining, cancellationToken);
             var lister = await CheckListingAsync(planned.Configuration.Changing.Halves[0], cancellationToken);

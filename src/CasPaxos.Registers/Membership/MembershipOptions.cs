@@ -40,11 +40,8 @@ internal sealed record MembershipOptions
     /// </summary>
     public RollCall? RollCall { get; init; }
 
-    /// <summary>Returns the store of a node, to ask for its zone and release; null if it cannot be reached.</summary>
+    /// <summary>Returns the store of a node, to ask for its zone; null if it cannot be reached.</summary>
     public Func<string, NewMember?>? FindNode { get; init; }
-
-    /// <summary>Tells whether all silos know weights; its result is null if that is not known here.</summary>
-    public Func<CancellationToken, Task<bool?>>? DoSilosKnowWeightsAsync { get; init; }
 
     /// <summary>Gets the losses that a team with weights will survive, before the change is checked.</summary>
     public Action<Losses>? ShowLosses { get; init; }

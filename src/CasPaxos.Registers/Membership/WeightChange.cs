@@ -31,32 +31,20 @@ internal sealed class WeightChange(RegisterClient registers, MembershipOptions o
     /// <param name="now">The configuration before the change.</param>
     /// <param name="planned">Its joint configuration.</param>
     /// <param name="change">The change.</param>
-    /// <param name="joining">The new member; null for none.</param>
     /// <param name="stop">Stops waiting.</param>
-    /// <exception cref="ClusterException">It needs the operator's consent, or an upgrade.</exception>
-    public async Task CheckAsync(
-        Configuration now, Configuration planned, MemberChange change, SlotFacts? joining, CancellationToken stop)
+    /// <exception cref="ClusterException">It needs the operator's consent.</exception>
+    public async Task CheckAsync(Configuration now, Configuration planned, MemberChange change, CancellationToken stop)
     {
-        if (planned.IsWeighted && joining is not null)
-        {
-            WeightCheck.CheckRelease(joining);
-        }
-
-        var (team, isFirst) = (planned.Changing, planned.IsWeighted && !now.IsWeighted);
+        var team = planned.Changing;
         var (before, after) = (team.Halves[0], team.Halves[^1]);
         if (!after.IsWeighted && change.Weights is null)
         {
             return;
         }
 
-        var slots = await WeightCheck.AskAsync(isFirst ? planned : team, options.FindNode, stop);
+        var slots = await WeightCheck.AskAsync(team, options.FindNode, stop);
         var losses = WeightCheck.LossesOf(after, slots);
         options.ShowLosses?.Invoke(losses);
-        if (isFirst)
-        {
-            WeightCheck.CheckMembers(planned, slots);
-            WeightCheck.CheckSilos(slots, options.DoSilosKnowWeightsAsync is { } ask ? await ask(stop) : null);
-        }
 
         // The consent that was given holds for a replacement, unless that brings votes into a zone with a quorum.
         if (change is { Removed: { } removed, Added: not null } && after.AcceptQuorum >= before.AcceptQuorum)

@@ -121,7 +121,6 @@ internal static class ClusterSlots
         {
             var losses = WeightCheck.LossesOf(half, slots);
             init.ShowLosses?.Invoke(losses);
-            WeightCheck.CheckMembers(configuration, slots);
             WeightCheck.CheckConsent(losses, init.AcceptRisk);
         }
     }

@@ -64,10 +64,7 @@ internal sealed partial record SlotFacts(int Slot, string Place)
     /// <summary>The zone in the settings of a node; null for none.</summary>
     public string? Zone { get; init; }
 
-    /// <summary>False for a node of a release that knows no weights.</summary>
-    public bool KnowsWeights { get; init; } = true;
-
-    /// <summary>True if the node's silo is active, and all silos know weights; null if it has no silo.</summary>
+    /// <summary>True if the node's silo is active; null if it has no silo. Commands of 0.8 need it.</summary>
     public bool? SilosKnowWeights { get; init; }
 
     /// <summary>True for the store of this process if it is in the options although it may be no member.</summary>
@@ -94,10 +91,7 @@ internal sealed partial record SlotFacts(int Slot, string Place)
     public static string Rename(string text, string name) => LeadingReplica().Replace(text, _ => name);
 
     /// <summary>True if both facts describe one store, which was reached in two ways.</summary>
-    /// <remarks>
-    /// Different incarnations prove different stores. Nodes of earlier versions identify a store only by its path,
-    /// which the containers of a machine may share.
-    /// </remarks>
+    /// <remarks>Different incarnations prove different stores, even if server and path are the same.</remarks>
     public bool IsSameStoreAs(SlotFacts other) =>
         Store is not null && Store == other.Store && Server == other.Server
         && (Identity is null || other.Identity is null || Identity.Incarnation == other.Identity.Incarnation);

@@ -6,6 +6,6 @@ namespace CasPaxos.Registers.Slots;
 /// <param name="FreeBytes">The room on its disk.</param>
 internal sealed record StoreOffer(Guid ClusterId, bool IsSpare, long FreeBytes)
 {
-    /// <summary>True if its silo is active, and all silos that it sees know teams.</summary>
+    /// <summary>True if its silo is active.</summary>
     public bool MayFormTeam { get; init; }
 }

@@ -52,7 +52,11 @@ internal sealed class TeamCommands(RegisterClient registers, Func<string, NewMem
     {
         try
         {
-            await (now.Map is null ? CheckReleasesAsync(now, stop) : Task.CompletedTask);
+            if (now.Map is null)
+            {
+                RequireNodes(now);
+            }
+
             var teams = await Task.WhenAll(
                 form.Teams.Select(team => Task.WhenAll(team.Select(node => PrepareAsync(node, now.ClusterId, stop)))));
             var next = now.AddTeams(teams);
@@ -66,21 +70,15 @@ internal sealed class TeamCommands(RegisterClient registers, Func<string, NewMem
         }
     }
 
-    /// <summary>A node of an earlier release has no journal, and would refuse the map.</summary>
-    private async Task CheckReleasesAsync(Configuration now, CancellationToken stop)
+    /// <summary>Only nodes can hand their partitions over.</summary>
+    private void RequireNodes(Configuration now)
     {
         foreach (var queue in registers.Configurations.QueuesOf(now.All))
         {
-            try
+            var store = FindStore?.Invoke(queue.Slot, now.Incarnations[queue.Slot]) ?? queue.Acceptor;
+            if (IJournalSource.Of(store) is null)
             {
-                var store = FindStore?.Invoke(queue.Slot, now.Incarnations[queue.Slot]) ?? queue.Acceptor;
-                await (IJournalSource.Of(store) ?? throw new ClusterException($"Replica {queue.Slot} is not a node."))
-                    .ReadChangesAsync(now.Epoch, position: null, stop);
-            }
-            catch (AcceptorUnavailableException old) when (old.InnerException is NotSupportedException)
-            {
-                throw new ClusterException(
-                    $"The node of replica {queue.Slot} has an earlier release. Upgrade it first.");
+                throw new ClusterException($"Replica {queue.Slot} is not a node.");
             }
         }
     }

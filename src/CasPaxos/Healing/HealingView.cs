@@ -41,6 +41,6 @@ internal sealed record EmptyNode(string Address, string Zone, long FreeBytes, bo
     /// <summary>Its machine; null if it has not told.</summary>
     public string? Machine { get; init; }
 
-    /// <summary>True if its silo sees no silo of a release without teams.</summary>
+    /// <summary>True if its silo is active.</summary>
     public bool MayFormTeam { get; init; }
 }

@@ -46,15 +46,11 @@ internal static class NewTeams
                 $"A shard needs {Team.Size} spares on different machines and in {zones} zones, as shard 0 has.");
     }
 
-    /// <summary>A process that knows no teams cannot use the cluster once it has a map.</summary>
     private static string? FindObstacle(HealingView view, IReadOnlyList<EmptyNode> spares) =>
         view.Members.FirstOrDefault(static member => !member.IsNode) is { } database
             ? $"Only a cluster of nodes can grow, but replica {database.Slot} is in a database. Move it " +
                 "to a node first."
-        : !spares.All(static node => node.MayFormTeam)
-            ? "A spare is still starting. If this lasts, a silo of an earlier release runs. Upgrade all silos then."
-        : view.Record.Configuration.Map is null && view.Members.FirstOrDefault(static one => !one.Serves) is { } absent
-            ? $"Replica {absent.Slot} does not serve, so its release is not known. Start it, or replace it."
+        : !spares.All(static node => node.MayFormTeam) ? "A spare is still starting."
         : null;
 
     /// <summary>Takes from the zones with the most spares, so that the rest can form teams too.</summary>

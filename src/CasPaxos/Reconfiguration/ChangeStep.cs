@@ -56,8 +56,8 @@ public sealed class ChangeStep
 
     /// <summary>
     /// The slots that must hold each rewritten register. If nobody has asked for the change, the member that leaves may
-    /// be alive, and its copy must not be traded for an empty one (rule M12). With a map or weights, the new member
-    /// may be of a release that cannot serve at all.
+    /// be alive, and its copy must not be traded for an empty one (rule M12). With a map or weights, any change
+    /// ends only if its new member serves.
     /// </summary>
     internal SlotSet MustHold =>
         _record.Change!.By == HealingPlanner.Name || Configuration.Map is not null || Configuration.IsWeighted

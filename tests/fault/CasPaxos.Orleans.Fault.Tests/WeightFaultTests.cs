@@ -91,9 +91,6 @@ public sealed class WeightFaultTests(ITestOutputHelper output)
             Assert.Matches(message, await nodes.RunAsync($"cluster weights {arguments}", exitCode));
         }
 
-        await nodes.Silos[3].KillAsync();
-        var blind = await nodes.RunAsync("cluster weights 2 1 1 1 --accept-risk --allow-degraded", exitCode: 2);
-        await nodes.Silos[3].RestartAsync();
         await Eventually.HoldsAsync(async () => (await nodes.RunAsync("status")).Contains("One more node may stop"));
         Assert.Contains("epoch 1;", await nodes.RunAsync("cluster show"));
         await nodes.RunAsync("cluster weights 3,1,1,1 --accept-risk");
@@ -103,7 +100,6 @@ public sealed class WeightFaultTests(ITestOutputHelper output)
         await nodes.RunAsync($"cluster replace --slot 0 --with {nodes.Addresses[4]}");
         var removal = await nodes.RunAsync("cluster remove --slot 1", exitCode: 2);
 
-        Assert.Contains("Replica 3 does not answer, so its release is not known", blind);
         Assert.Matches(@"accept 4 votes, and they have 6\)\s+No node may stop", status);
         Assert.Contains(
             "With the weights 1 1 1 3, operations need 4 of 6 votes.", await nodes.RunAsync("cluster weights"));

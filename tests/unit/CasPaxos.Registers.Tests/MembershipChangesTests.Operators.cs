@@ -29,16 +29,11 @@ public sealed partial class MembershipChangesTests
     }
 
     [Fact]
-    public async Task Weights_need_consent_and_known_silos_and_then_keep_every_register()
+    public async Task Weights_need_consent_and_then_keep_every_register()
     {
-        var (registers, silos) = (await FillAsync(), (bool?)null);
-        var changes = new MembershipChanges(registers, new() { DoSilosKnowWeightsAsync = _ => Task.FromResult(silos) });
+        var changes = new MembershipChanges(await FillAsync(), new MembershipOptions());
         var heavy = new MemberChange { Weights = [1, 1, 3], AcceptRisk = true };
 
-        Assert.Contains("--check-silos", await RefusalAsync(heavy));
-        silos = false;
-        Assert.Contains("Upgrade all silos", await RefusalAsync(heavy));
-        silos = true;
         Assert.Contains("--accept-risk", await RefusalAsync(heavy with { AcceptRisk = false }));
         var begun = await changes.Commands.BeginAsync(heavy, null, onlyCheck: false, default);
         var repeated = await changes.Commands.BeginAsync(heavy, null, onlyCheck: false, default);

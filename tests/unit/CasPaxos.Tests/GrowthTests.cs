@@ -30,12 +30,12 @@ public sealed class GrowthTests
     }
 
     [Fact]
-    public void No_team_is_formed_while_an_earlier_release_runs()
+    public void No_team_is_formed_while_a_spare_is_starting()
     {
         var spares = Spares("a", "b", "c");
         spares[1] = spares[1] with { MayFormTeam = false };
 
-        Assert.Contains("Upgrade all silos", Why(Plan(View(Grown(1), spares), Grow)), StringComparison.Ordinal);
+        Assert.Contains("still starting", Why(Plan(View(Grown(1), spares), Grow)), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -56,7 +56,6 @@ internal sealed record MemberCommand(string Text, Func<ClusterProcess, Membershi
         TriesMax = cluster.IsCalm ? 5 : cluster.Random.Pick(1, 5),
         RollCall = asksSilos ? new(static _ => { }) { Window = TimeSpan.FromSeconds(3) } : null,
         FindNode = command.Opened.Members.FindNew,
-        DoSilosKnowWeightsAsync = static _ => Task.FromResult<bool?>(true),
     };
 
     /// <summary>Runs it on an open process. An exception that no command expects is a violation.</summary>
