@@ -66,8 +66,8 @@ internal static class ChangeOptions
 
     public static Option<string?> CheckSilos { get; } = new("--check-silos")
     {
-        Description = "The gateway of a silo. The change is refused unless every silo can reach the new member, " +
-            "or knows weights. Needs the right Admin, and the other options of --gateway.",
+        Description = "The gateway of a silo. The change is refused unless every silo can reach the new member. " +
+            "Needs the right Admin, and the other options of --gateway.",
         HelpName = "HOST:PORT",
     };
 

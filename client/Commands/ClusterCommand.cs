@@ -214,7 +214,6 @@ internal static class ClusterCommand
             AcceptLoss = context.Get(AcceptLoss) ? report.Loss : null,
             AskSilosAsync = (address, stop) => AskSilosAsync(context, address, stop),
             RollCall = context.Get(IgnoreSilos) ? null : new RollCall(context.Printer.Note),
-            DoSilosKnowWeightsAsync = stop => DoSilosKnowWeightsAsync(context, stop),
             ShowLosses = losses => context.Printer.Note(string.Join('\n', LossTable.Lines(losses))),
         };
         var stores = context.FindStores() with { Joining = NodeAccess.IsAddress(added ?? "") ? null : added };
@@ -232,17 +231,6 @@ internal static class ClusterCommand
 
         await using var silos = await SiloService.ConnectAsync(settings, stop);
         return await silos.ProbeAsync(address, stop);
-    }
-
-    private static async Task<bool?> DoSilosKnowWeightsAsync(CommandContext context, CancellationToken stop)
-    {
-        if (FindSilos(context) is not { } settings)
-        {
-            return context.Get(NoSilos) ? true : null;
-        }
-
-        await using var silos = await SiloService.ConnectAsync(settings, stop);
-        return (await silos.StatusAsync(stop)).SilosKnowWeights;
     }
 
     private static ConnectionSettings.Silos? FindSilos(CommandContext context) =>

@@ -28,8 +28,7 @@ internal static class WeightOptions
 
     public static Option<bool> NoSilos { get; } = new("--no-silos")
     {
-        Description = "Confirms that no silo uses a cluster whose members are not silos, and that its users are " +
-            "upgraded.",
+        Description = "Has no effect. Scripts for release 0.8 may give it.",
     };
 
     /// <returns>Null if there are no words.</returns>

@@ -27,7 +27,6 @@ internal sealed partial class SiloCluster : IRegisterCluster, ILifecycleParticip
         SiloRegisters registers,
         RegisterHost stores,
         StoreProbes probes,
-        SiloVersions versions,
         IOptions<CasPaxosOptions> options,
         ILogger<SiloCluster> logger)
     {
@@ -36,8 +35,6 @@ internal sealed partial class SiloCluster : IRegisterCluster, ILifecycleParticip
         {
             AskSilosAsync = probes.FindProblemAsync,
             FindNode = stores.FindNewMember,
-            DoSilosKnowWeightsAsync =
-                _ => Task.FromResult<bool?>(versions.CommonProtocol >= Versions.ProtocolWithWeights),
             FindStore = (slot, incarnation) => stores.Find(slot, incarnation)?.Acceptor,
         };
         _job = new("member changes", options.Value.MemberChangeRest, ContinueRestingAsync)
