@@ -263,7 +263,7 @@ internal sealed partial class SiloNode
     private bool AreSilosCurrent() => _role is not null
         && _server is not null
         && _services.GetRequiredService<ISiloStatusOracle>().CurrentStatus == SiloStatus.Active
-        && _services.GetRequiredService<SiloVersions>().CommonProtocol >= Versions.ProtocolWithWeights;
+        && _services.GetRequiredService<SiloVersions>().CommonProtocol >= Versions.Protocol;
 
     private AcceptorServerOptions ServerOptions() => new()
     {

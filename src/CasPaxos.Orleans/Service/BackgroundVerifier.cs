@@ -43,7 +43,7 @@ internal sealed partial class BackgroundVerifier : ILifecycleParticipant<ISiloLi
     }
 
     /// <summary>An older silo would show the register with the results to applications.</summary>
-    private bool MayStore => _versions.CommonProtocol >= Versions.ProtocolWithSystemKeys;
+    private bool MayStore => _versions.CommonProtocol >= Versions.Protocol;
 
     private bool IsMine => _stores.View.CanList && _stores.Caretaker.IsHere();
 

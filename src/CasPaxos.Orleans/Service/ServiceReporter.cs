@@ -70,7 +70,7 @@ internal sealed class ServiceReporter(
         Latest = new(status.Epoch, TeamHealth.Of(status.Teams, status.Slots.Select(SlotHealth.Of), configuration));
         return status with
         {
-            SilosKnowWeights = versions.CommonProtocol >= Versions.ProtocolWithWeights,
+            SilosKnowWeights = versions.CommonProtocol >= Versions.Protocol,
             Silos =
             [
                 .. membership.CurrentSnapshot.Members.Values

@@ -34,7 +34,7 @@ internal sealed class SiloVersions(IClusterMembershipService membership, ICluste
     {
         const string Reason = "A silo is too old for fencing tokens. Finish the upgrade of all silos first.";
         var hasOldSilo = operation is { Token: not null, Change.IsRead: false } && manifests.Current.Silos.Keys.Any(
-            silo => ProtocolOf(silo) < Versions.ProtocolWithFences);
+            silo => ProtocolOf(silo) < Versions.Protocol);
         return !hasOldSilo ? null
             : operation.RetryPosition is { } since ? new Outcome.Unknown(operation.Id, since, Reason)
             : new Outcome.Unavailable(Reason);
