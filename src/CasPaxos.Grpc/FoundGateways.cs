@@ -8,10 +8,10 @@ internal sealed record OrleansIds(string ServiceId, string ClusterId)
 
 /// <summary>A node's answer to the question for gateways.</summary>
 /// <param name="Uris">The gateways of the cluster that was asked for.</param>
-/// <param name="NodesClusterId">The Orleans cluster of the node itself; empty if its release does not say.</param>
+/// <param name="NodesClusterId">The Orleans cluster of the node itself; empty if it has none.</param>
 internal sealed record FoundGateways(IReadOnlyList<Uri> Uris, string NodesClusterId)
 {
-    /// <summary>The number of each gateway's zone, or 0. Empty if the node's release does not say.</summary>
+    /// <summary>The number of each gateway's zone, or 0. Empty if the node names no zones.</summary>
     public IReadOnlyList<int> Zones { get; init; } = [];
 
     /// <summary>Says what to check if there are no gateways; null if the nodes' own cluster was asked for.</summary>

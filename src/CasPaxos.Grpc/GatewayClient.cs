@@ -57,7 +57,7 @@ public sealed class GatewayClient : IDisposable
             try
             {
                 var found = await asked;
-                if (found.Uris.Count > 0 || found.ExplainOther(cluster) is not null) // An older node would mislead.
+                if (found.Uris.Count > 0)
                 {
                     return found;
                 }

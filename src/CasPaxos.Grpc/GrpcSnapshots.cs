@@ -81,10 +81,6 @@ internal sealed class GrpcSnapshots(Peer peer, int slot, Guid incarnation, TimeS
         {
             return read(await peer.AskAsync(new Request { Snapshot = step }, timeout, cancellationToken));
         }
-        catch (AcceptorUnavailableException failure) when (failure.InnerException is CutException older)
-        {
-            throw new CutException(older.Problem, $"Replica {slot}, {failure.Message}", failure);
-        }
         catch (Exception failure) when (failure is AcceptorUnavailableException or MalformedException)
         {
             throw new AcceptorUnavailableException(

@@ -6,36 +6,16 @@ namespace CasPaxos.Registers;
 internal static class Versions
 {
     /// <summary>
-    /// The oldest protocol version that this process can use. A process that names none has version 1.
+    /// The oldest protocol version that this process serves, and that of a client which names none. Clients in other
+    /// languages may use any version from here on.
     /// </summary>
     public const int ProtocolMin = 1;
 
     /// <summary>The newest protocol version that this process can use.</summary>
     public const int Protocol = 6;
 
-    /// <summary>From this version on, processes hide the <see cref="SystemKeys"/> from applications.</summary>
-    public const int ProtocolWithSystemKeys = 2;
-
-    /// <summary>From this version on, processes can read records with a fence, and silos serve watches.</summary>
-    public const int ProtocolWithFences = 3;
-
-    /// <summary>From this version on, stores hold for a backup, and silos read values and logs in parts.</summary>
-    public const int ProtocolWithParts = 4;
-
-    /// <summary>From this version on, nodes show their journals, and hold during a change of the members.</summary>
-    public const int ProtocolWithJournals = 5;
-
-    /// <summary>The first protocol in which a node counts its rows without listing them.</summary>
-    public const int ProtocolWithCounts = 6;
-
-    /// <summary>From this version on, silos read packed states and events, and binary states.</summary>
-    public const int ProtocolWithPacking = 5;
-
-    /// <summary>From this version on, processes know teams and weights.</summary>
-    public const int ProtocolWithWeights = 5;
-
-    /// <summary>From this version on, silos read grain states that have a version.</summary>
-    public const int ProtocolWithStateVersions = 6;
+    /// <summary>This process sends requests of this version to a node without asking whether it knows them.</summary>
+    private const int NodeProtocolMin = 6;
 
     private const int CommitDigits = 7;
 
@@ -51,4 +31,11 @@ internal static class Versions
         ? null
         : $"One process uses the protocol versions {min} to {max}, and the other one {ProtocolMin} to {Protocol}. " +
             "Upgrade the older process, one release at a time.";
+
+    /// <summary>Says why this process cannot send requests to a node; null if it can.</summary>
+    /// <inheritdoc cref="FindConflict" path="/param"/>
+    public static string? FindConflictWithNode(int min, int max) => max < NodeProtocolMin
+        ? $"The node has protocol version {Math.Max(max, 1)}, but this process needs {NodeProtocolMin}. Upgrade the " +
+            "whole cluster to release 0.8 first, or stop all its nodes and upgrade them together."
+        : FindConflict(min, max);
 }

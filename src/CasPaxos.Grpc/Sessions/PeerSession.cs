@@ -3,7 +3,6 @@ using System.Security.Cryptography;
 using CasPaxos.Grpc.Wire;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
-using CasPaxos.Registers.Cuts;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
@@ -27,7 +26,6 @@ internal sealed class PeerSession : IDisposable
     private readonly long _began = TimeProvider.System.GetTimestamp();
     private Conversation _conversation = null!; // Set by OpenAsync.
     private TimeSpan _length;
-    private int _protocol;
     private ulong _lastId;
     private volatile Exception? _broken;
     private int _users; // Guarded by _gate.
@@ -134,7 +132,6 @@ internal sealed class PeerSession : IDisposable
     public async Task<IReadOnlyList<Reply>> AskAsync(
         Request request, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        CheckProtocol(request.KindCase);
         var (sent, time) = (false, RunningTime.OfProcess);
         var began = time.GetTimestamp();
         request.Id = Interlocked.Increment(ref _lastId);
@@ -179,34 +176,6 @@ internal sealed class PeerSession : IDisposable
     /// <inheritdoc/>
     public void Dispose() => Break(new IOException("the session was closed"));
 
-    /// <summary>A node that does not know a request would end the session, and with it the others in flight.</summary>
-    private void CheckProtocol(Request.KindOneofCase kind)
-    {
-        if (kind == Request.KindOneofCase.Snapshot && _protocol < Versions.ProtocolWithParts)
-        {
-            var why = Explain("snapshots", Versions.ProtocolWithParts);
-            throw new AcceptorUnavailableException(
-                why, mayHaveTakenEffect: false, new CutException(CutProblem.OlderProtocol, why));
-        }
-
-        if (kind is Request.KindOneofCase.ReadJournal or Request.KindOneofCase.ReadRows
-                or Request.KindOneofCase.Install or Request.KindOneofCase.Digest or Request.KindOneofCase.Purge
-            && _protocol < Versions.ProtocolWithJournals)
-        {
-            var why = Explain("journals", Versions.ProtocolWithJournals);
-            throw new AcceptorUnavailableException(why, mayHaveTakenEffect: false, new NotSupportedException(why));
-        }
-
-        if (kind is Request.KindOneofCase.Count && _protocol < Versions.ProtocolWithCounts)
-        {
-            var why = Explain("counts", Versions.ProtocolWithCounts);
-            throw new AcceptorUnavailableException(why, mayHaveTakenEffect: false, new NotSupportedException(why));
-        }
-
-        string Explain(string what, int needed) =>
-            $"it has protocol version {_protocol}, but {what} need {needed}. Upgrade the node.";
-    }
-
     private async Task GreetAsync(string service, NodeSecurity security)
     {
         var secrets = security.ReadSecrets();
@@ -225,7 +194,7 @@ internal sealed class PeerSession : IDisposable
 
         var body = _call.ResponseStream.Current.Body;
         var welcome = Welcome.Parser.ParseFrom(body);
-        if (Versions.FindConflict(welcome.ProtocolMin, welcome.ProtocolMax) is { } conflict)
+        if (Versions.FindConflictWithNode(welcome.ProtocolMin, welcome.ProtocolMax) is { } conflict)
         {
             throw new MalformedException(conflict);
         }
@@ -248,7 +217,7 @@ internal sealed class PeerSession : IDisposable
                 "session");
         }
 
-        (FrameBytesMax, _protocol) = (welcome.FrameBytesMax, Math.Max(1, welcome.ProtocolMax));
+        FrameBytesMax = welcome.FrameBytesMax;
         _length = TimeSpan.FromSeconds(welcome.SessionSeconds);
         _conversation = new Conversation(_call.ResponseStream, _call.RequestStream, ours, theirs);
         await _conversation.Turn.WaitAsync(_end.Token);

@@ -41,7 +41,7 @@ internal sealed class JournalTails : IAsyncDisposable
         }
 
         var isNode = member.Node is not null || member.Failure is CutException { Problem: CutProblem.TooFewStores };
-        return (page?.Next, isNode && member.Failure?.InnerException is not NotSupportedException);
+        return (page?.Next, isNode);
     }
 
     /// <summary>Begins to collect the keys after a position, unless that has begun before.</summary>

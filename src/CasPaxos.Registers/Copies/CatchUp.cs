@@ -75,8 +75,7 @@ internal sealed class CatchUp : IAsyncDisposable
             }
 
             var states = _peers
-                .Select(peer => (Slot: configuration.FindSlot(peer.Key)!.Value, peer.Value.Follower.State))
-                .Where(static peer => peer.State.HasJournal).ToList();
+                .Select(peer => (Slot: configuration.FindSlot(peer.Key)!.Value, peer.Value.Follower.State)).ToList();
             var able = states.Aggregate(default(SlotSet).With(own), static (slots, peer) => slots.With(peer.Slot));
             if (!Wholeness.IsProvenBy(configuration, able))
             {

@@ -30,8 +30,8 @@ internal interface IJournal
 
 /// <summary>
 /// A store that can say which rows it has changed (rule 43), and takes installs (rule 44). Each method throws
-/// <see cref="AcceptorUnavailableException"/> if the store does not answer, or has another epoch. For a node of an
-/// earlier release, the inner exception is a <see cref="NotSupportedException"/>. Safe for concurrent use.
+/// <see cref="AcceptorUnavailableException"/> if the store does not answer, or has another epoch. Safe for concurrent
+/// use.
 /// </summary>
 internal interface IJournaledStore : IJournal
 {
@@ -61,8 +61,7 @@ internal interface IJournaledStore : IJournal
         long epoch, InstallTicket ticket, IReadOnlyList<CopiedRow> rows, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Records that the store has passed the journal of a peer up to a position (rules 45 and M20). A node of an
-    /// earlier release ignores this.
+    /// Records that the store has passed the journal of a peer up to a position (rules 45 and M20).
     /// </summary>
     Task WritePositionAsync(Guid peer, long position, CancellationToken cancellationToken);
 

@@ -94,13 +94,12 @@ internal sealed class PeerFollower(Guid incarnation, RowCopier copier, Compariso
         try
         {
             var page = await route.Peer.Store.ReadChangesAsync(route.Configuration.Epoch, _position, stop);
-            _state = _state with { Answers = true, HasJournal = true };
+            _state = _state with { Answers = true };
             return page;
         }
-        catch (AcceptorUnavailableException failure)
+        catch (AcceptorUnavailableException)
         {
-            var isOlder = failure.InnerException is NotSupportedException;
-            _state = _state with { Answers = false, HasJournal = _state.HasJournal && !isOlder };
+            _state = _state with { Answers = false };
             throw;
         }
     }
@@ -152,9 +151,6 @@ internal sealed class PeerFollower(Guid incarnation, RowCopier copier, Compariso
 /// <summary>What a follower knows.</summary>
 internal sealed record FollowerState
 {
-    /// <summary>False if the peer has turned out to be of a release without a journal.</summary>
-    public bool HasJournal { get; init; } = true;
-
     /// <summary>False if the peer has not answered the latest request for its journal.</summary>
     public bool Answers { get; init; } = true;
 

@@ -6,9 +6,6 @@ internal enum CutProblem
     /// <summary>Too many slots take no snapshots, because they are in grain storage.</summary>
     Unsupported,
 
-    /// <summary>Too many nodes have a protocol version without holds.</summary>
-    OlderProtocol,
-
     /// <summary>The login may not hold or read too many of the databases.</summary>
     MissingRight,
 

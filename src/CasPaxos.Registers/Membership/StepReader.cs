@@ -75,7 +75,7 @@ internal sealed class StepReader(RegisterClient registers, MembershipOptions opt
 
     private static SlotSet SetOf(int slot) => default(SlotSet).With(slot);
 
-    /// <summary>A node of an earlier release has no journal, and is a source all the same.</summary>
+    /// <summary>A node that does not tell its position in time is a source all the same.</summary>
     private async Task<long?> TryReadPositionAsync(Configuration configuration, int slot, CancellationToken stop)
     {
         using var patience = RunningTime.Limit(options.NodePatience, stop);

@@ -202,16 +202,9 @@ internal sealed class Pace(TimeProvider time, int? rate = null, Func<JobProgress
     private static async Task<RowCount> CountSomeAsync(
         IAcceptor acceptor, ScanRequest request, bool mayEstimate, CancellationToken cancellationToken)
     {
-        try
+        if (mayEstimate && IJournalSource.Of(acceptor) is { } node)
         {
-            if (mayEstimate && IJournalSource.Of(acceptor) is { } node)
-            {
-                return await node.CountAsync(request, cancellationToken);
-            }
-        }
-        catch (AcceptorUnavailableException failure) when (failure.InnerException is NotSupportedException)
-        {
-            // A node of an earlier release can only list.
+            return await node.CountAsync(request, cancellationToken);
         }
 
         var page = await acceptor.ScanAsync(request, cancellationToken);

@@ -43,8 +43,7 @@ internal sealed class ClusterPurge(RegisterClient registers, Pace pace, Action<s
         }
     }
 
-    private static bool IsPassing(Exception failure) =>
-        failure is RegisterException or AcceptorUnavailableException { InnerException: not NotSupportedException };
+    private static bool IsPassing(Exception failure) => failure is RegisterException or AcceptorUnavailableException;
 
     private static AcceptorUnavailableException Wait(string reason) => new(reason, mayHaveTakenEffect: false);
 
@@ -190,17 +189,10 @@ internal sealed class ClusterPurge(RegisterClient registers, Pace pace, Action<s
             ];
         }
 
-        try
+        while (!(state = await InsistAsync(now, () => node.PurgeAsync(state, stop), stop)).IsDone)
         {
-            while (!(state = await InsistAsync(now, () => node.PurgeAsync(state, stop), stop)).IsDone)
-            {
-                report($"{name} {state.Progress}.");
-                await Task.Delay(Poll, registers.Time, stop);
-            }
-        }
-        catch (AcceptorUnavailableException old) when (old.InnerException is NotSupportedException)
-        {
-            return [$"{name} has an earlier release, which cannot overwrite its files. Upgrade it, and purge again."];
+            report($"{name} {state.Progress}.");
+            await Task.Delay(Poll, registers.Time, stop);
         }
 
         if (state.Damage is { } damage)

@@ -74,9 +74,8 @@ internal class NodeJournal(NodeAcceptor node) : IJournaledStore
     public Task WritePositionAsync(Guid peer, long position, CancellationToken cancellationToken) =>
         node.UseAsync("Position", writes: false, () => node.Engine.WritePosition(peer, position), cancellationToken);
 
-    /// <summary>The model has no files, so it answers as a node of a release without purges does.</summary>
     public Task<PurgeState> PurgeAsync(PurgeState? earlier, CancellationToken cancellationToken) =>
-        throw node.Server.Refusal("it cannot purge.", new NotSupportedException());
+        throw new NotSupportedException("The model has no files.");
 
     protected Task<T> ReadAsync<T>(string what, long epoch, Func<T> read, CancellationToken cancellationToken) =>
         node.UseAsync(
