@@ -2,11 +2,11 @@ namespace CasPaxos.Registers;
 
 /// <summary>
 /// Makes a secret that was saved with a line break, blanks or a byte order mark the same as the bare one. Secrets
-/// cannot simply be trimmed: older versions use every character, and must be understood during an upgrade.
+/// cannot simply be trimmed: release 0.8 proves two secrets only as they were given, with every character.
 /// </summary>
 internal static class SecretForms
 {
-    private const int ProofsMax = 2; // Older versions refuse more.
+    private const int ProofsMax = 2; // The other side refuses more.
     private const int LengthMin = 32;
 
     /// <summary>The secret without the characters around it, unless this would make it too short.</summary>

@@ -20,7 +20,7 @@ internal readonly record struct ProviderName(string ServiceId, string Name)
     /// <summary>The log whose metadata names the cluster that delivers.</summary>
     public string TurnLog => $"{AllTurns}{Path}cluster";
 
-    /// <summary>It is beside the turn, so that imports, also of older releases, take it for a silo's own.</summary>
+    /// <summary>It is beside the turn, so that imports take it for a silo's own.</summary>
     public string SubscriberLog => $"{AllTurns}{Path}subscribers";
 
     private string Path => $"{Uri.EscapeDataString(ServiceId)}/{Uri.EscapeDataString(Name)}/";

@@ -13,7 +13,7 @@ internal sealed class SnapshotCodec<TView>(Serializer serializer, int version)
     private const byte Format = 1;
 
     /// <summary>
-    /// Follows the name of the type in a cache that only one build may use. Release 0.4 takes it for another type.
+    /// Follows the name of the type in a cache that only one build may use.
     /// </summary>
     private const string OwnerPrefix = " of build ";
 

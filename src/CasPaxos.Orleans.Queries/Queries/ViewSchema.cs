@@ -14,7 +14,7 @@ internal sealed class ViewSchema(TargetDefinition source, string script)
     /// <summary>The <c>user_version</c> of a file. That of 0.5 has 0, and times without their kind.</summary>
     private const int Revision = 1;
 
-    /// <summary>Names a new file. Release 0.5 finds it under the same name.</summary>
+    /// <summary>Names a new file. Files that release 0.5 has made have the same name.</summary>
     public string Identity => $"{source} {script}";
 
     /// <summary>True if a file with another name is of this view, as when another culture has named it.</summary>

@@ -3,7 +3,7 @@ using CasPaxos.Registers.Maintenance;
 namespace CasPaxos.Registers.Backups;
 
 /// <summary>Until when the continuous backup holds data that is deleted now.</summary>
-/// <param name="Until">Null if the silo that writes the backup does not say.</param>
+/// <param name="Until">Null if the stored record does not say.</param>
 /// <param name="IsDelayed">True if old files are not being deleted at present.</param>
 internal sealed record BackupRetention(DateTimeOffset? Until, bool IsDelayed)
 {

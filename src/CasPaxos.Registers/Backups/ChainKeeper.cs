@@ -259,7 +259,7 @@ internal sealed class ChainKeeper : IAsyncDisposable
             }
             catch (InvalidDataException)
             {
-                // A silo of 0.4 ignores the note of damage, and would delete the intact sources of this file.
+                // Its sources are still there, so the damaged file is of no use.
                 await _store.DeleteAsync(merged.File with { IsDamaged = true }, _end.Token);
                 throw;
             }

@@ -49,6 +49,6 @@ internal sealed record ChainState
     /// <summary>The files whose time is over, but which the storage refuses to delete.</summary>
     public int UndeletedFiles { get; init; }
 
-    /// <summary>For how long the files hold a value after its deletion; null if release 0.4 writes them.</summary>
+    /// <summary>For how long the files hold a value after its deletion; null in a record of release 0.4.</summary>
     public TimeSpan? Retention { get; init; }
 }

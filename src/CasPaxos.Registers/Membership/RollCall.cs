@@ -4,8 +4,7 @@ namespace CasPaxos.Registers.Membership;
 
 /// <summary>
 /// Asks the running silos through a register whether they can use the members after a change. So a command needs no
-/// gateway. Only a silo that would have no quorum holds the change up. One that is dead, or of a release without roll
-/// calls, is silent.
+/// gateway. Only a silo that would have no quorum holds the change up. One that is dead is silent.
 /// </summary>
 /// <param name="note">Gets what the operator should know meanwhile.</param>
 internal sealed class RollCall(Action<string> note)

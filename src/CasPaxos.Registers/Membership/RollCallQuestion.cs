@@ -30,7 +30,7 @@ internal sealed record RollCallQuestion(
     public static RegisterKey Key { get; } = new($"{ConfigurationRecord.Key.Text}/{Name}");
 
     /// <summary>
-    /// The votes of the new member. Null if a process of 0.7 has written the question. Every silo must then use it.
+    /// The votes of the new member. Null in a question that release 0.7 has stored. Every silo must then use it.
     /// </summary>
     public int? JoiningVotes { get; init; }
 

@@ -27,7 +27,7 @@ public sealed record StoreFigures(
 
     /// <summary>
     /// True if the node copies the writes that it has missed by itself. False if this is switched off, or if too many
-    /// of the other slots are databases or nodes of an earlier release.
+    /// of the other slots are databases.
     /// </summary>
     public bool CatchesUp { get; init; }
 
