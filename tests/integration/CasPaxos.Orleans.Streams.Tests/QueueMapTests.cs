@@ -12,7 +12,7 @@ public sealed class QueueMapTests
 
     /// <summary>A silo without the provider assigns as many queues as the first silo has in its settings.</summary>
     [Theory, InlineData(16, 4, 4, 4), InlineData(4, 16, 16, 4), InlineData(16, 16, 16, 16)]
-    public void Silos_agree_with_each_other_and_with_one_that_knows_only_the_settings_during_a_growth(params int[] settings)
+    public void Silos_agree_with_each_other_and_with_one_without_the_provider_during_a_growth(params int[] settings)
     {
         for (var generation = 1; generation <= 20; generation++)
         {
