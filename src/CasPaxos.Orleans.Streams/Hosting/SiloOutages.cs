@@ -143,7 +143,7 @@ internal sealed class SiloOutages(IServiceProvider services)
         var (probes, versions) = (services.GetService<StoreProbes>(), services.GetService<SiloVersions>());
         Task calls = Task.WhenAll(
             from member in Membership.CurrentSnapshot.Members.Values
-            where member.Status == SiloStatus.Active && versions?.TellsTime(member.SiloAddress) == true
+            where member.Status == SiloStatus.Active && versions?.HasService(member.SiloAddress) == true
             select probes!.TimeAsync(member.SiloAddress));
         calls.Ignore();
         await calls.WaitAsync(Second).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

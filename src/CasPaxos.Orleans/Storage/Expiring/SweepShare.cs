@@ -16,7 +16,7 @@ internal sealed record SweepShare(IReadOnlyList<SweptTeam?> All, IReadOnlyList<S
     public static SweepShare? Find(IRegisterClient registers) =>
         registers.Find<HostedRegisters>() is { IsOpen: true, Host: var host }
         && host.View.Configuration is var configuration && configuration.Teams.Length > 1
-        && host.Options.DoTeamsExpire?.Invoke() == true
+        && host.Options.FindTeamCaretaker is not null
             ? Of(configuration, host.CaresFor)
             : null;
 
