@@ -6,7 +6,7 @@ namespace CasPaxos.Orleans;
 
 /// <summary>
 /// Writes the protocol version into the manifest of every silo that has this library, with or without the register
-/// service. A silo whose manifest has the interface without it is older than protocol 4.
+/// service. A silo whose manifest has the interface without it counts as one of protocol 1.
 /// </summary>
 [AttributeUsage(AttributeTargets.Interface)]
 internal sealed class ProtocolLabelAttribute : Attribute, IGrainInterfacePropertiesProviderAttribute

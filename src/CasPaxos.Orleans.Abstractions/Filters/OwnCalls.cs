@@ -37,7 +37,7 @@ internal static class OwnCalls
         .GetServices<IOutgoingGrainCallFilter>()
         .Select(filter => filter is IOwnCallFilter ? filter
             : CallTraces.IsOrleansFilter(filter) ? new CallTraces.Outgoing(filter, services)
-            : new OutgoingBypass(filter, services));
+            : new OutgoingBypass(filter));
 
     /// <summary>
     /// Makes Orleans' runtime of grain references use <see cref="ListOutgoing"/>, on a silo or a client. So it does not
@@ -55,6 +55,12 @@ internal static class OwnCalls
         services[services.IndexOf(runtime)] = ServiceDescriptor.Singleton(
             typeof(IGrainReferenceRuntime), new Func<IServiceProvider, object>(new RuntimeFactory(type).Create));
         return true;
+    }
+
+    private sealed class OutgoingBypass(IOutgoingGrainCallFilter inner) : IOutgoingGrainCallFilter
+    {
+        public Task Invoke(IOutgoingGrainCallContext context) =>
+            Include(context) ? context.Invoke() : inner.Invoke(context);
     }
 
     private sealed class RuntimeFactory(Type runtime)

@@ -3,7 +3,6 @@ using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Filters;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
-using Orleans.Metadata;
 using static CasPaxos.Orleans.OrleansInternals;
 
 namespace CasPaxos.Orleans;
@@ -29,8 +28,8 @@ internal sealed class FilterBypass(IServiceProvider services) : ILifecyclePartic
     {
         OwnCalls.BypassOutgoing(services);
         RequiredGrains.AddTo(services);
+        JoinCheck.AddTo(services);
         services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, FilterBypass>());
-        services.TryAddEnumerable(ServiceDescriptor.Singleton<IGrainPropertiesProvider, Label>());
     }
 
     /// <summary>At this stage, Orleans has made its list, and takes no calls yet.</summary>
@@ -65,17 +64,5 @@ internal sealed class FilterBypass(IServiceProvider services) : ILifecyclePartic
     {
         public Task Invoke(IIncomingGrainCallContext context) =>
             OwnCalls.Include(context) || OwnCalls.IsTick(context) ? context.Invoke() : inner.Invoke(context);
-    }
-
-    /// <summary>Announces the bypass in the manifest, at a grain that every silo has.</summary>
-    private sealed class Label : IGrainPropertiesProvider
-    {
-        public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties)
-        {
-            if (grainClass.IsAssignableTo(typeof(IManagementGrain)))
-            {
-                properties[OutgoingBypass.Property] = "true";
-            }
-        }
     }
 }

@@ -2,6 +2,7 @@ using System.Collections;
 using System.Net;
 using System.Reflection;
 using Orleans.Core;
+using Orleans.Metadata;
 using static CasPaxos.Orleans.OrleansInternals;
 
 namespace CasPaxos.Orleans;
@@ -121,6 +122,9 @@ internal static class OrleansAssumptions
     [
         new("Orleans.Runtime", Calls.Client, "keep its own calls from the application's filters", static type =>
             Has<List<IIncomingGrainCallFilter>>(type, Calls.IncomingFilters)),
+        new("Orleans.Runtime", SiloManifestInterface, "refuse to join silos of an older release", static type =>
+            type.GetMethod(SiloManifestMethod, [typeof(CancellationToken)])?.ReturnType
+                == typeof(ValueTask<GrainManifest>)),
         new("Orleans.Runtime", Collector.TypeName, "activate grains after the clock was set back", static type =>
             Has<long>(type, Collector.PositionField)),
         new(

@@ -43,6 +43,8 @@ internal static class OrleansInternals
 
     public const string CancellationInterface = "Orleans.Runtime.IGrainCallCancellationExtension";
     public const string ManifestInterface = "Orleans.Runtime.IClusterManifestSystemTarget";
+    public const string SiloManifestInterface = "Orleans.Runtime.ISiloManifestSystemTarget";
+    public const string SiloManifestMethod = "GetSiloManifest";
     public const string AdoNetStorage = "Orleans.Storage.AdoNetGrainStorage";
 
     /// <summary>The service that lists the grain types. A client calls it when it connects.</summary>

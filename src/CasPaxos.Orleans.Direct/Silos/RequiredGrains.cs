@@ -29,7 +29,7 @@ internal sealed class RequiredGrains(IServiceProvider services) : IOptionsFactor
         grains.Classes.UnionWith(services.GetServices<Required>().SelectMany(static one => one.Classes));
         grains.Interfaces.UnionWith(known.Interfaces.Where(OwnCalls.IsOurs).Append(typeof(IManagementGrain)));
 
-        // Silos announce their features as properties of Orleans' management grain, and a stopping one calls it.
+        // Silos name their version in a property of Orleans' management grain, and a stopping one calls it.
         if (!grains.Classes.Any(IsManagement))
         {
             grains.Classes.UnionWith(known.InterfaceImplementations

@@ -6,7 +6,6 @@ using CasPaxos.Orleans.Streaming;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Orleans.Metadata;
 using static CasPaxos.Orleans.Streams.Tests.StreamCluster;
 
 namespace CasPaxos.Orleans.Streams.Tests;
@@ -61,29 +60,6 @@ public sealed class CallFilterTests(CallFilterTests.Filtered cluster) : IClassFi
     }
 
     [Fact]
-    public async Task Beside_an_older_silo_outgoing_filters_may_add_to_internal_calls_but_not_refuse_them()
-    {
-        var (older, stream, inbox) = (new OlderSilo(), NewStream(), new Inbox<int>());
-        await using var silo = await new SingleSilo(new TestStore.Memory())
-        {
-            Silo = builder => builder
-                .AddOutgoingGrainCallFilter(static call => Filtered.IsOfOrleans(call) ? call.Invoke()
-                    : throw new UnauthorizedAccessException("No user."))
-                .AddOutgoingGrainCallFilter(static async call =>
-                {
-                    RequestContext.Set("token", "from a silo");
-                    await call.Invoke();
-                })
-                .Services.AddSingleton<IGrainPropertiesProvider>(older).AddSingleton<IIncomingGrainCallFilter>(older),
-        }.StartAsync();
-
-        await silo.Get<int>(stream).SubscribeAsync(inbox);
-        await silo.PublishAsync(stream, 1, 1);
-
-        Assert.Equal([1], await inbox.WaitForAsync(1));
-    }
-
-    [Fact]
     public async Task A_subscriber_that_is_a_filter_does_not_see_the_wait_for_its_turn()
     {
         await using var silo = await new SingleSilo(new TestStore.Memory()).StartAsync();
@@ -105,7 +81,7 @@ public sealed class CallFilterTests(CallFilterTests.Filtered cluster) : IClassFi
             .Where(static type => !type.IsAssignableTo(typeof(IAddressable)));
 
         Assert.Equal(
-            ["IncomingBypass", nameof(OutgoingBypass), "ProbeFilter"],
+            ["IncomingBypass", "OutgoingBypass", "ProbeFilter"],
             filters.Where(static type => !type.IsAssignableTo(typeof(IOwnCallFilter)))
                 .Select(static type => type.Name).Order(StringComparer.Ordinal));
     }
@@ -152,18 +128,6 @@ public sealed class CallFilterTests(CallFilterTests.Filtered cluster) : IClassFi
                     ? context.Invoke()
                     : cluster.DemandAsync(context, "the silo", isExempt: false);
         }
-    }
-
-    /// <summary>Such a silo has no label, and its filter gets the internal calls.</summary>
-    private sealed class OlderSilo : IGrainPropertiesProvider, IIncomingGrainCallFilter, IOwnCallFilter
-    {
-        public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties) =>
-            properties.Remove(OutgoingBypass.Property);
-
-        public Task Invoke(IIncomingGrainCallContext context) =>
-            Filtered.IsOfOrleans(context) || RequestContext.Get("token") is not null
-                ? context.Invoke()
-                : throw new UnauthorizedAccessException("No token.");
     }
 }
 

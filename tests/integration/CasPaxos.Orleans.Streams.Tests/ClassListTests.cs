@@ -1,4 +1,4 @@
-using CasPaxos.Orleans.Filters;
+using CasPaxos.Orleans.Direct;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.Streams;
@@ -27,7 +27,7 @@ public sealed class ClassListTests
 
         Assert.Equal([0, 1], await NumberReaderGrain.InboxOf(stream).WaitForAsync(1));
         var hosted = silo.Services.GetRequiredService<IClusterManifestProvider>().LocalGrainManifest.Grains;
-        Assert.Contains(hosted.Values, static grain => grain.Properties.ContainsKey(OutgoingBypass.Property));
+        Assert.Contains(hosted.Values, static grain => grain.Properties.ContainsKey(ManifestLabel.VersionProperty));
         Assert.DoesNotContain(GrainType.Create("chore"), hosted.Keys);
     }
 
