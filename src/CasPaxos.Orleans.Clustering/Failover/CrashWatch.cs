@@ -64,11 +64,7 @@ internal sealed partial class CrashWatch(IServiceProvider services, ILogger<Cras
         await nodes.TakeAsync(suspect: null, stop);
         foreach (var silo in Prober.FindOthers(SiloStatus.Active).Where(nodes.HasSuccessor))
         {
-            // Older silos would not hear of the eviction.
-            if (!Prober.HasOlderSilos)
-            {
-                await EvictAsync(silo, EvictionCause.Successor, [], stop);
-            }
+            await EvictAsync(silo, EvictionCause.Successor, [], stop);
         }
     }
 
@@ -111,7 +107,7 @@ internal sealed partial class CrashWatch(IServiceProvider services, ILogger<Cras
     }
 
     private bool MayEvict(SiloAddress silo) => Receiver.ShowsCrash(silo, Settings)
-        && Membership.CurrentSnapshot.GetSiloStatus(silo) == SiloStatus.Active && Prober.AreAllGuarded;
+        && Membership.CurrentSnapshot.GetSiloStatus(silo) == SiloStatus.Active;
 
     /// <summary>Evicts the silo if the observers agree. Returns true if any of them is refused.</summary>
     private async Task<bool> ExamineAsync(SiloAddress silo, CancellationToken stop)

@@ -60,7 +60,8 @@ internal sealed partial class Departure(IServiceProvider services, LoadedOrleans
     {
         try
         {
-            if (!cancellationToken.IsCancellationRequested
+            // With another membership provider, the other silos may lack the service.
+            if (!cancellationToken.IsCancellationRequested && services.GetRequiredService<ProbeSettings>().Applies
                 && services.GetRequiredService<ISiloStatusOracle>().CurrentStatus == SiloStatus.ShuttingDown)
             {
                 var released = Detached.Run(services.GetRequiredService<Prober>().TakeLeaveAsync);

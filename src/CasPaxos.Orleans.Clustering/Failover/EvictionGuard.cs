@@ -35,7 +35,6 @@ internal sealed class EvictionGuard(
     ReachWatch reach,
     EvictionReports reports,
     ProbeSettings settings,
-    ServiceMembership service,
     ILocalSiloDetails self,
     INodeSurvey? nodes = null)
 {
@@ -97,7 +96,6 @@ internal sealed class EvictionGuard(
             ? prober.AnswersAsync(silo, cancellationToken)
             : Task.FromResult(receiver.Hears(silo));
 
-        // A joining silo never gets the manifests of dead ones.
         var isJoining = record.Find(self.SiloAddress)?.Status == SiloStatus.Joining;
         var staleAfter = settings.Orleans.IAmAliveTablePublishTimeout * settings.Orleans.NumMissedTableIAmAliveLimit;
 
@@ -115,11 +113,9 @@ internal sealed class EvictionGuard(
             HasClosed = hasEnded
                 || (settings.IsExplicit ? !receiver.DeniesCrash(silo) : receiver.ShowsCrash(silo, settings)),
             PauseLimit = settings.PauseLimit,
-            HasOlderSilos = !settings.IsExplicit && (isJoining ? prober.HasOlderSilos : !prober.AreAllGuarded),
             IsLeftOver = isLeftOver,
             Observed = suspects.Of(silo).ObservedAt(Prober.Now),
-            StoredHeartbeatPeriod =
-                prober.IsCurrent(silo) ? EvictionRules.StoredHeartbeatPeriod : service.StoredHeartbeatPeriod,
+            StoredHeartbeatPeriod = EvictionRules.StoredHeartbeatPeriod,
             Patience = settings.Patience,
         };
     }

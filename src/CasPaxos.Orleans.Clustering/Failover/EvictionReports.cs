@@ -57,7 +57,6 @@ internal sealed partial class EvictionReports(
         EvictionObstacle.MassEviction =>
             "But too many silos were evicted in the last five minutes, so it stays while it may be alive. Start " +
             "those silos again, and check the network and the load.",
-        EvictionObstacle.OlderSilos => "But a silo may be of an earlier release, so it gets another minute.",
         EvictionObstacle.Unconfirmed => "But too few silos can confirm this, so it gets time for a heartbeat.",
         _ => throw new UnreachableException(),
     };

@@ -6,7 +6,6 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using Orleans.Metadata;
 
 namespace CasPaxos.Orleans.Failover;
 
@@ -42,7 +41,6 @@ internal static class FailoverHosting
         services.AddSingleton<EvictionHistory>().AddSingleton<EvictionReports>().AddSingleton<EvictionGuard>();
         services.AddSingleton<SuspectWatch>().AddSingleton<Prober>().AddSingleton<Evictor>();
         services.AddGrainService<WitnessService>();
-        services.AddSingleton<IGrainPropertiesProvider, Prober.Label>();
         services.AddParticipant<HeartbeatReceiver>().AddParticipant<HeartbeatSender>();
         services.AddParticipant<HeartbeatResponder>();
         services.AddParticipant<CrashWatch>().AddParticipant<SilenceWatch>().AddParticipant<Departure>();

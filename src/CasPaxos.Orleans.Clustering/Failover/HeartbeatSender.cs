@@ -52,11 +52,13 @@ internal sealed partial class HeartbeatSender(IServiceProvider services, ILogger
             _spare.Start(end);
         }
 
-        await foreach (var _ in services.GetRequiredService<IClusterManifestProvider>().Updates.WithCancellation(stop))
+        // A manifest shows that its silo has answered. The silos of a killed cluster never get a connection.
+        var manifests = services.GetRequiredService<IClusterManifestProvider>();
+        await foreach (var _ in manifests.Updates.WithCancellation(stop))
         {
             foreach (var silo in Prober.FindOthers(SiloStatus.Active).Take(ReachRules.ObserversMax))
             {
-                if (Prober.SendsHeartbeats(silo) == true && _watchers.TryAdd(silo, null))
+                if (manifests.Current.Silos.ContainsKey(silo) && _watchers.TryAdd(silo, null))
                 {
                     Detached.Start(() => KeepAsync(silo, end)).Ignore();
                 }

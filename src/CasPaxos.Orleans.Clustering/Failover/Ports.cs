@@ -16,6 +16,7 @@ internal static class Ports
         await VisitAsync(port, static (_, _) => Task.FromResult(Finding.Answers), cancellationToken) == Finding.Answers;
 
     /// <summary>Asks whether this very silo runs. The kernel also accepts for a frozen one, or a stranger.</summary>
+    /// <remarks>It uses a new connection, since TCP can keep an old one silent long after an outage.</remarks>
     public static Task<Finding> ProbeAsync(SiloAddress silo) => VisitAsync(
         silo.Endpoint,
         async (socket, limit) =>

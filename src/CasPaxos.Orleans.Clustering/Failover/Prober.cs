@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Net;
-using Orleans.Metadata;
 using Orleans.Runtime.Messaging;
 using Orleans.Runtime.Services;
 
@@ -12,7 +11,6 @@ internal sealed class Prober(
     CasPaxosMembershipTable table,
     ProbeSettings settings,
     IClusterMembershipService membership,
-    IClusterManifestProvider manifests,
     ILocalSiloDetails self,
     HeartbeatReceiver receiver,
     INodeSurvey? nodes = null) : GrainServiceClient<IWitnessService>(services)
@@ -22,31 +20,12 @@ internal sealed class Prober(
     /// <summary>How many others are asked in one round whether a suspect answers them.</summary>
     private const int RelaysMax = 2;
 
-    private const string GuardProperty = "caspaxos.eviction-guard";
-    private const string HeartbeatProperty = "caspaxos.lifeline";
-
     private static readonly TimeSpan PingMax = TimeSpan.FromMilliseconds(400);
     private static readonly TimeSpan SecondProbe = TimeSpan.FromMilliseconds(300);
     private static readonly TimeSpan StragglersMax = TimeSpan.FromMilliseconds(400);
 
     /// <summary>A clock that never jumps.</summary>
     public static TimeSpan Now => Stopwatch.GetElapsedTime(0);
-
-    /// <summary>True if an active silo is known to have no guard.</summary>
-    public bool HasOlderSilos => FindOthers(SiloStatus.Active).Any(silo => HasGuard(silo) == false);
-
-    /// <summary>True if all active silos are known to have a guard (rule F8).</summary>
-    public bool AreAllGuarded => FindOthers(SiloStatus.Active).All(silo => HasGuard(silo) == true);
-
-    /// <summary>Returns null until the manifest of the silo has arrived.</summary>
-    public bool? HasGuard(SiloAddress silo) => Announces(silo, GuardProperty);
-
-    /// <inheritdoc cref="HasGuard"/>
-    public bool? SendsHeartbeats(SiloAddress silo) => Announces(silo, HeartbeatProperty);
-
-    /// <summary>True if a silo answers probes and heartbeat requests. Only active silos have manifests.</summary>
-    public bool IsCurrent(SiloAddress silo) =>
-        SendsHeartbeats(silo) ?? FindOthers(SiloStatus.Active).All(other => SendsHeartbeats(other) != false);
 
     /// <summary>Returns other silos, beginning after this one, so that each is among the first of some.</summary>
     public IEnumerable<SiloAddress> FindOthers(params SiloStatus[] states) =>
@@ -74,21 +53,16 @@ internal sealed class Prober(
     public Task<Finding> PingAsync(SiloAddress silo, CancellationToken cancellationToken) =>
         SoonAsync(CallAsync(silo), cancellationToken);
 
-    /// <summary>Asks on a new connection, since TCP can keep an old one silent long after an outage.</summary>
-    public async Task<Finding> ProbeAsync(SiloAddress silo) => IsCurrent(silo) ? await Ports.ProbeAsync(silo)
-        : await Ports.RefusesAsync(silo.Endpoint, CancellationToken.None) ? Finding.Refuses
-        : Finding.Unsure;
-
     /// <summary>True if a silo answers at once in any way.</summary>
     public async Task<bool> AnswersAsync(SiloAddress silo, CancellationToken cancellationToken)
     {
-        if (receiver.Hears(silo) || HasGuard(silo) == false)
+        if (receiver.Hears(silo))
         {
-            return receiver.Hears(silo);
+            return true;
         }
 
         var findings = await Task.WhenAll(
-            PingAsync(silo, cancellationToken), SoonAsync(ProbeAsync(silo), cancellationToken));
+            PingAsync(silo, cancellationToken), SoonAsync(Ports.ProbeAsync(silo), cancellationToken));
         return findings.Contains(Finding.Answers);
     }
 
@@ -97,13 +71,13 @@ internal sealed class Prober(
     {
         var answers = await Task.WhenAll(suspects.Select(async silo => receiver.Hears(silo)
             || (membership.CurrentSnapshot.Members.ContainsKey(silo)
-                && await SoonAsync(ProbeAsync(silo), CancellationToken.None) == Finding.Answers)));
+                && await SoonAsync(Ports.ProbeAsync(silo), CancellationToken.None) == Finding.Answers)));
         return [.. suspects.Where((_, place) => answers[place])];
     }
 
     /// <summary>Asks a few other silos which of the suspects answer them.</summary>
     public IEnumerable<Task<SiloAddress[]>> AskAround(SiloAddress[] suspects) => FindOthers(SiloStatus.Active)
-        .Except(suspects).Where(silo => SendsHeartbeats(silo) == true).Shuffle().Take(RelaysMax)
+        .Except(suspects).Shuffle().Take(RelaysMax)
         .Select(async silo => await GetGrainService(silo).FindLivingAsync(suspects));
 
     /// <summary>Returns the token with which this silo opens its heartbeat connection to another.</summary>
@@ -146,10 +120,7 @@ internal sealed class Prober(
     {
         foreach (var silo in FindOthers(SiloStatus.Active, SiloStatus.Joining, SiloStatus.ShuttingDown).Except(evicted))
         {
-            if (HasGuard(silo) != false)
-            {
-                Detached.Start(() => GetGrainService(silo).RefreshAsync(version)).Ignore();
-            }
+            Detached.Start(() => GetGrainService(silo).RefreshAsync(version)).Ignore();
         }
 
         await membership.Refresh(new MembershipVersion(version), cancellationToken);
@@ -157,9 +128,7 @@ internal sealed class Prober(
 
     /// <summary>Ends when the other silos have no more calls for this one.</summary>
     public Task TakeLeaveAsync() => Task.WhenAll(
-        from silo in FindOthers(SiloStatus.Active)
-        where HasGuard(silo) == true
-        select GetGrainService(silo).ReleaseAsync(self.SiloAddress));
+        FindOthers(SiloStatus.Active).Select(silo => GetGrainService(silo).ReleaseAsync(self.SiloAddress)));
 
     /// <summary>Orleans keeps only the text of the failure.</summary>
     private static bool LacksConnection(Exception? failure) => failure is ConnectionFailedException
@@ -205,20 +174,5 @@ internal sealed class Prober(
             ? [suspect.Endpoint, new DnsEndPoint(node.IdnHost, node.Port)]
             : [suspect.Endpoint];
         return !(await Task.WhenAll(ports.Select(port => Ports.RefusesAsync(port, cancellationToken)))).Contains(false);
-    }
-
-    private bool? Announces(SiloAddress silo, string property) => manifests.Current.Silos.GetValueOrDefault(silo)
-        ?.Grains.Values.Any(grain => grain.Properties.ContainsKey(property));
-
-    /// <summary>Announces the guard in the manifest, at a grain that every silo has.</summary>
-    internal sealed class Label : IGrainPropertiesProvider
-    {
-        public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties)
-        {
-            if (grainClass.IsAssignableTo(typeof(IManagementGrain)))
-            {
-                properties[GuardProperty] = properties[HeartbeatProperty] = "true";
-            }
-        }
     }
 }

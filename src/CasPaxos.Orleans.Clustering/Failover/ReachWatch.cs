@@ -63,13 +63,12 @@ internal sealed partial class ReachWatch(IServiceProvider services, ILogger<Reac
         }
     }
 
-    /// <summary>A report is stored as the heartbeat of no silo, so the cleanup of any release removes it.</summary>
+    /// <summary>A report is stored as the heartbeat of no silo, so the cleanup of heartbeats removes it.</summary>
     private static SiloAddress ReportOn(SiloAddress silo) => SiloAddress.New(silo.Endpoint, 0);
 
     private async Task RunRoundAsync(CancellationToken stop)
     {
-        // A silo without a guard has no service to call, so it is left to Orleans' votes (rule F8).
-        var peers = Prober.FindOthers(SiloStatus.Active).Where(silo => Prober.HasGuard(silo) != false).ToList();
+        var peers = Prober.FindOthers(SiloStatus.Active).ToList();
         var sender = services.GetRequiredService<HeartbeatSender>();
         var suspects = services.GetRequiredService<SuspectWatch>();
         var troubled = suspects.All.Concat(peers.Where(silo => Receiver.Misses(silo) || sender.IsBroken(silo)))
@@ -131,7 +130,7 @@ internal sealed partial class ReachWatch(IServiceProvider services, ILogger<Reac
 
     private async Task ProbeAsync(SiloAddress silo)
     {
-        if (await Prober.ProbeAsync(silo) == Finding.Answers && !Receiver.Misses(silo))
+        if (await Ports.ProbeAsync(silo) == Finding.Answers && !Receiver.Misses(silo))
         {
             var isHeard = Receiver.Hears(silo);
             Note(reach => reach.OnConnected(Prober.Now, silo, isHeard));
@@ -212,7 +211,7 @@ internal sealed partial class ReachWatch(IServiceProvider services, ILogger<Reac
 
     private sealed class Caller(IServiceProvider services) : GrainServiceClient<IWitnessService>(services)
     {
-        /// <summary>A silo that is late, or of an earlier release, confirms nothing.</summary>
+        /// <summary>A silo that is late confirms nothing.</summary>
         public async Task<SiloAddress[]> FindUnreachableAsync(SiloAddress peer)
         {
             try

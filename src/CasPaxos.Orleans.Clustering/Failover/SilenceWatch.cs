@@ -109,10 +109,7 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
         if (Suspicion.NeedsSweep(silent) && !Settings.IsExplicit && !(Prober.Now - _sweptAt < RepeatAfter))
         {
             _sweptAt = Prober.Now;
-
-            // A silo without a guard can answer no question, so it is left to Orleans' votes (rule F8).
-            Prober.FindOthers(SiloStatus.Active, SiloStatus.ShuttingDown)
-                .Where(silo => Prober.HasGuard(silo) != false).ToList().ForEach(Suspects.Add);
+            Prober.FindOthers(SiloStatus.Active, SiloStatus.ShuttingDown).ToList().ForEach(Suspects.Add);
         }
     }
 
@@ -126,13 +123,8 @@ internal sealed partial class SilenceWatch(IServiceProvider services, ILogger<Si
         }
 
         Detached.Start(() => NoteAsync(
-            silo, Prober.ProbeAsync(silo), static (one, finding) => one with { Probe = finding })).Ignore();
-        if (Prober.HasGuard(silo) == false)
-        {
-            Suspects.Update(silo, static one => one with { Call = one.Probe }); // It has no service to call.
-        }
-        else if (!_calls.TryGetValue(silo, out var last) || last.Answer.IsCompleted
-            || Prober.Now - last.At >= RepeatAfter)
+            silo, Ports.ProbeAsync(silo), static (one, finding) => one with { Probe = finding })).Ignore();
+        if (!_calls.TryGetValue(silo, out var last) || last.Answer.IsCompleted || Prober.Now - last.At >= RepeatAfter)
         {
             var call = NoteAsync(silo, Prober.CallAsync(silo), static (one, finding) => one with { Call = finding });
             _calls[silo] = (call, Prober.Now);

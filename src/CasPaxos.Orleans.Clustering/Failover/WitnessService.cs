@@ -26,17 +26,15 @@ internal interface IWitnessService : IGrainService
     [Alias("Release")]
     Task ReleaseAsync(SiloAddress leaving);
 
-    /// <summary>
-    /// Returns the token for the heartbeat connection of a silo. Only a silo that sends heartbeats has this.
-    /// </summary>
+    /// <summary>Returns the token for the heartbeat connection of a silo.</summary>
     [Alias("Expect")]
     Task<Guid> ExpectAsync(SiloAddress silo);
 
-    /// <summary>Returns the suspects that answer this silo. Only a silo that sends heartbeats has this.</summary>
+    /// <summary>Returns the suspects that answer this silo.</summary>
     [Alias("FindLiving")]
     Task<SiloAddress[]> FindLivingAsync(SiloAddress[] suspects);
 
-    /// <summary>Returns the silos that answer no calls of this one. Silos of 0.6 and earlier lack this.</summary>
+    /// <summary>Returns the silos that answer no calls of this one.</summary>
     [Alias("FindUnreachable")]
     Task<SiloAddress[]> FindUnreachableAsync();
 }

@@ -20,7 +20,6 @@ internal sealed partial class ZoneGateways(string zone, IServiceProvider service
 {
     private readonly int _number = ZoneName.NumberOf(zone);
     private readonly Lock _gate = new();
-    private List<Uri> _own = [];
     private List<Uri> _chosen = [];
     private bool _isAway;
 
@@ -30,8 +29,7 @@ internal sealed partial class ZoneGateways(string zone, IServiceProvider service
 
     public async Task<IList<Uri>> ChooseAsync(IReadOnlyList<(Uri Uri, int Zone)> all, CancellationToken stop)
     {
-        // A node of an earlier release names no zones. A silo keeps its zone, and its URI has its generation.
-        List<Uri> own = [.. from one in all where one.Zone == _number || _own.Contains(one.Uri) select one.Uri];
+        List<Uri> own = [.. from one in all where one.Zone == _number select one.Uri];
         List<Uri> others = [.. all.Select(static one => one.Uri).Except(own)];
         var isConnected = services.GetService<Connections>() is { } connections && own.Exists(connections.IsOpenTo);
         var answering = isConnected ? own : await FindAnsweringAsync(own, stop);
@@ -39,12 +37,11 @@ internal sealed partial class ZoneGateways(string zone, IServiceProvider service
         // Orleans asks again, without waiting for the first list, when it has run out of gateways.
         lock (_gate)
         {
-            _own = own;
-            return [.. _chosen = Choose(answering, others)];
+            return [.. _chosen = Choose(own, answering, others)];
         }
     }
 
-    private List<Uri> Choose(List<Uri> answering, List<Uri> others)
+    private List<Uri> Choose(List<Uri> own, List<Uri> answering, List<Uri> others)
     {
         // Orleans must know a gateway of the zone before it gives the others up, so a return takes two lists.
         var usedOthers = _chosen.FindAll(others.Contains);
@@ -54,10 +51,10 @@ internal sealed partial class ZoneGateways(string zone, IServiceProvider service
             if (!_isAway && others.Count > 0)
             {
                 _isAway = true;
-                LogAway(zone, _own.Count, others.Count);
+                LogAway(zone, own.Count, others.Count);
             }
 
-            return others.Count > 0 ? [.. answering, .. others] : _own;
+            return others.Count > 0 ? [.. answering, .. others] : own;
         }
 
         if (_isAway)

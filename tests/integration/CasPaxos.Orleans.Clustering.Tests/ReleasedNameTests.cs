@@ -13,6 +13,6 @@ public sealed class ReleasedNameTests
 
     [Fact]
     public void The_obstacles_to_evictions_have_their_released_tags() => Assert.Equal(
-        ["answers", "quorum", "mass_eviction", "older_silos", "roll_call", "pause_limit"],
+        ["answers", "quorum", "mass_eviction", "roll_call", "pause_limit"],
         Enum.GetValues<EvictionObstacle>().Select(static obstacle => EvictionTelemetry.TagOf(obstacle)));
 }

@@ -29,7 +29,7 @@ public sealed class SpareHeartbeatsTests : IDisposable
     [InlineData(3, 0)] // The receiver must first miss the heartbeats, or it would never call the silo.
     [InlineData(4, 1)]
     [InlineData(30, 1)]
-    [InlineData(31, 0)] // A receiver of an earlier release evicts only a silent silo.
+    [InlineData(31, 0)] // A pool that stays blocked must not keep its silo alive.
     public async Task A_spare_is_sent_from_4_to_30_seconds_after_the_last_one_of_the_pool(int seconds, int sent)
     {
         _spare.OnSent(_connection, TimeSpan.Zero);

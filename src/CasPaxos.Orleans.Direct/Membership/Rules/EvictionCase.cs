@@ -34,7 +34,6 @@ internal enum EvictionObstacle
     Answers,
     Quorum,
     MassEviction,
-    OlderSilos,
     Unconfirmed,
     PauseLimit,
 }
@@ -86,9 +85,6 @@ internal sealed record EvictionCase(
 
     /// <summary>Null if the application has set Orleans' probes, so that their votes say when it is time.</summary>
     public TimeSpan? PauseLimit { get; init; } = EvictionRules.PauseLimitDefault;
-
-    /// <summary>True if a silo has no guard, and this one probes faster than that one's defaults.</summary>
-    public bool HasOlderSilos { get; init; }
 
     /// <summary>
     /// True if it keeps the deciding silo from joining, and has missed several of its stored heartbeats.

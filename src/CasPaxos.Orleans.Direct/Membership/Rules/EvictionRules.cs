@@ -1,7 +1,7 @@
 namespace CasPaxos.Orleans.Failover;
 
 /// <summary>
-/// Decides whether a silo may be evicted (rules F5 to F8, and F12). An evicted silo that is alive ends its process,
+/// Decides whether a silo may be evicted (rules F5 to F7, and F12). An evicted silo that is alive ends its process,
 /// and its acceptor with it.
 /// </summary>
 internal static class EvictionRules
@@ -70,13 +70,9 @@ internal static class EvictionRules
 
         var mayReturn = !hasCrashed && silence < facts.Patience
             && silence < (facts.PauseLimit ?? PauseLimitDefault) + MassDelay;
-        if ((mayBeat || mayReturn) && !facts.IsLeftOver && IsMassEviction(facts))
-        {
-            return EvictionObstacle.MassEviction;
-        }
-
-        var isHasty = facts.Cause != EvictionCause.Request && !facts.PortRefuses && silence < facts.Patience;
-        return facts.HasOlderSilos && isHasty ? EvictionObstacle.OlderSilos : null;
+        return (mayBeat || mayReturn) && !facts.IsLeftOver && IsMassEviction(facts)
+            ? EvictionObstacle.MassEviction
+            : null;
     }
 
     /// <summary>
@@ -107,12 +103,7 @@ internal static class EvictionRules
 
         // The node of an evicted silo serves until that learns of its eviction.
         var gone = facts.Rows.Where(static row => row.IsGone).Select(static row => row.Name).ToHashSet();
-
-        // A node of an earlier release names no silo, so it may belong to any that is ending.
-        var isAnyEnding = facts.Rows.Any(row => row.IsGone && slots.All(slot => slot.Silo != row.Name)
-            && facts.Now - (row.EvictedAt ?? row.LeftAt ?? facts.Now) < PatienceDefault);
-        var serving = slots.Where(static slot => slot.Serves)
-            .Where(slot => slot.Silo is { } silo ? !gone.Contains(silo) : !(slot.IsNode && isAnyEnding))
+        var serving = slots.Where(slot => slot.Serves && (slot.Silo is null || !gone.Contains(slot.Silo)))
             .Aggregate(default(SlotSet), static (set, slot) => set.With(slot.Slot));
         return own.Exists(slot => facts.Survey.Views.Any(view =>
             view.All.Contains(slot.Slot) && !view.IsReadQuorum(serving.Except(default(SlotSet).With(slot.Slot)))));

@@ -8,23 +8,6 @@ public sealed class EvictionRulesTests
     private static readonly DateTime Now = DateTime.UnixEpoch.AddDays(1);
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void An_older_node_without_a_name_does_not_count_while_a_silo_leaves(bool leaves)
-    {
-        var survey = new SlotSurvey(
-            [Configuration.Majority(Guid.NewGuid(), 1, [Guid.NewGuid(), Guid.NewGuid(), Guid.NewGuid()])],
-            [
-                new(0, IsNode: true, "0", Answers: false, Serves: false),
-                new(1, IsNode: true, "1", Answers: true, Serves: true),
-                new(2, IsNode: true, Silo: null, Answers: false, Serves: true),
-            ]);
-        var facts = Case(living: 2, evicted: 0, new SiloRow("old", default, leaves)) with { Survey = survey };
-
-        Assert.Equal(leaves ? EvictionObstacle.Quorum : null, EvictionRules.FindObstacle(facts));
-    }
-
-    [Theory]
     [InlineData(30, true)]
     [InlineData(38, false)]
     public void The_time_between_two_heartbeats_is_no_sign_of_death(int silence, bool stays)

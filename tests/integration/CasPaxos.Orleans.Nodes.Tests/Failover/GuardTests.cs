@@ -33,8 +33,7 @@ public sealed class GuardTests : IDisposable
         Assert.Contains("has asked", Assert.Single(cluster[1].GetRequiredService<EvictionHistory>().Latest).Reason);
         Assert.Equal([3031], _log.Ids.Where(static id => id is >= 3030 and <= 3034).Distinct().Order());
         Assert.Empty(ReportedWarnings(cluster[0]));
-        await Eventually.HoldsAsync(async () =>
-            await prober.PingAsync(node.SiloAddress, default) == Finding.Answers && prober.AreAllGuarded);
+        await Eventually.HoldsAsync(async () => await prober.PingAsync(node.SiloAddress, default) == Finding.Answers);
     }
 
     [Fact]

@@ -3,7 +3,7 @@ using CasPaxos.Orleans.Failover;
 namespace CasPaxos.Simulation.Evictions;
 
 /// <summary>Compares the guard's decisions with what is really the case. It shares no code with the rules.</summary>
-internal sealed class EvictionJudge(IReadOnlyList<Configuration> teams, List<ModelSilo> silos, bool hasOlderSilos)
+internal sealed class EvictionJudge(IReadOnlyList<Configuration> teams, List<ModelSilo> silos)
 {
     private readonly List<int> _unreplaced = [];
 
@@ -31,10 +31,6 @@ internal sealed class EvictionJudge(IReadOnlyList<Configuration> teams, List<Mod
             "was evicted by one observer, with no heartbeat request");
         Forbid(MayLive(9, 60) && IsNeeded(silo), silo, "was evicted although its team needs it");
         Forbid(MayLive(4, 20) && IsMass(now), silo, "was evicted after a third of the silos");
-        Forbid(
-            hasOlderSilos && cause == EvictionCause.Votes && MayLive(0, 60),
-            silo,
-            "was evicted early beside older silos");
         _unreplaced.Add(now);
 
         bool MayLive(int ifRefusing, int ifSilent) =>

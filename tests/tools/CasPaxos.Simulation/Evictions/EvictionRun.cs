@@ -17,7 +17,6 @@ internal sealed class EvictionRun
     private readonly List<ModelSilo> _silos = [];
     private readonly ModelSilo[] _machines;
     private readonly EvictionJudge _judge;
-    private readonly bool _hasOlderSilos;
     private int _slots;
     private int _now;
     private int _stalledUntil;
@@ -32,8 +31,7 @@ internal sealed class EvictionRun
             _teams.Add(NewTeam());
         }
 
-        _hasOlderSilos = _random.Chance(0.2);
-        _judge = new EvictionJudge(_teams, _silos, _hasOlderSilos);
+        _judge = new EvictionJudge(_teams, _silos);
         _machines = [.. Enumerable.Range(0, _slots + _random.Between(0, 4)).Select(Start)];
     }
 
@@ -146,7 +144,7 @@ internal sealed class EvictionRun
             return EvictionCause.Successor;
         }
 
-        if (_hasOlderSilos || _random.Chance(0.5))
+        if (_random.Chance(0.5))
         {
             return _random.Chance(0.1) ? EvictionCause.Request : EvictionCause.Votes;
         }
@@ -183,7 +181,6 @@ internal sealed class EvictionRun
             PauseLimit = null,
             StoredHeartbeatPeriod = EvictionRules.StoredHeartbeatPeriod,
             PortRefuses = silo.Refuses,
-            HasOlderSilos = _hasOlderSilos,
             Observed = silo.Observed ?? default,
         };
         if (EvictionRules.FindObstacle(facts) is null)

@@ -1,6 +1,6 @@
 namespace CasPaxos.Simulation;
 
-/// <summary>Mutants of the guard of evictions (rules F2, F5 to F8, F12 and F13).</summary>
+/// <summary>Mutants of the guard of evictions (rules F2, F5 to F7, F12 and F13).</summary>
 internal static class EvictionMutants
 {
     private const string Rules = "evictions/EvictionRules.cs";
@@ -78,10 +78,6 @@ internal static class EvictionMutants
             "eviction-never-of-the-protected",
             "A protected silo stays although it is dead.",
             new Patch(Rules, "silence < 1.25 * facts.StoredHeartbeatPeriod", "true")),
-        new(
-            "eviction-hurries-older-silos",
-            "A cluster with older silos evicts as early as any other.",
-            new Patch(Rules, "facts.HasOlderSilos && isHasty", "false")),
         new(
             "eviction-before-the-limit",
             "Orleans' votes suffice, although an old connection stays silent after an outage.",
