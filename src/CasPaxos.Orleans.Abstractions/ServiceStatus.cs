@@ -43,7 +43,7 @@ public sealed record ServiceStatus
     [Id(9)]
     public IReadOnlyList<int>? Weights { get; init; }
 
-    /// <summary>True if the silo that answered sees only silos that know weights.</summary>
+    /// <summary>Always true. The command line of release 0.8 sets no weights without it.</summary>
     [Id(10)]
     internal bool SilosKnowWeights { get; init; }
 
@@ -58,16 +58,13 @@ public sealed record ServiceStatus
     /// <summary>True while the members are being changed.</summary>
     public bool IsChanging
     {
-        get => Teams is null ? ForbidsStop : IsAnyTeamChanging;
-        init => ForbidsStop = IsAnyTeamChanging = value;
+        get => Teams is null ? IsOnlyTeamChanging : IsAnyTeamChanging;
+        init => IsOnlyTeamChanging = IsAnyTeamChanging = value;
     }
 
-    /// <summary>
-    /// A client of release 0.3 reads this as <see cref="IsChanging"/>. It would count all teams as one, and allow a
-    /// stop that ends a quorum.
-    /// </summary>
+    /// <summary>Release 0.8 reads this field if there are no <see cref="Teams"/>, and else the next one.</summary>
     [Id(6)]
-    internal bool ForbidsStop { get; init; }
+    internal bool IsOnlyTeamChanging { get; init; }
 
     [Id(8)]
     internal bool IsAnyTeamChanging { get; init; }

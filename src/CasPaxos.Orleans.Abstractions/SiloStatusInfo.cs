@@ -23,16 +23,14 @@ public sealed record SiloStatusInfo(
     [Id(5)]
     public TimeSpan? ClockOffset { get; init; }
 
-    /// <summary>
-    /// Its background jobs, as of a few seconds ago; null if it has not answered, or is older than release 0.5.
-    /// </summary>
+    /// <summary>Its background jobs, as of a few seconds ago; null if it has not answered.</summary>
     public IReadOnlyList<JobStatusInfo>? Jobs
     {
         get => JobArray;
         init => JobArray = value?.ToArray();
     }
 
-    /// <summary>A field of its exact type is sent without the name of that type, which older clients lack.</summary>
+    /// <summary>A field of its exact type is sent without the name of that type.</summary>
     [Id(6)]
     internal JobStatusInfo[]? JobArray { get; init; }
 

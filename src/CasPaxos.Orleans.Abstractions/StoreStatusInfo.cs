@@ -40,7 +40,7 @@ public sealed record StoreStatusInfo(
 
     /// <summary>
     /// True if the node copies the writes that it has missed by itself. False if this is switched off, or if too many
-    /// of the other slots are databases or nodes of an earlier release.
+    /// of the other slots are databases.
     /// </summary>
     [Id(10)]
     public bool CatchesUp { get; init; }

@@ -5,9 +5,7 @@ namespace CasPaxos.Orleans;
 /// costs only reads. It asks the registers and not Orleans, because gossip does not reach a silo from which the watcher
 /// is cut off, and that silo must not look dead. Not safe for concurrent use.
 /// </summary>
-/// <param name="table">The membership.</param>
-/// <param name="requestsHeartbeats">True for a silo that is known to request heartbeats when it needs them.</param>
-internal sealed class HeartbeatDemand(CasPaxosMembershipTable table, Func<SiloAddress, bool> requestsHeartbeats)
+internal sealed class HeartbeatDemand(CasPaxosMembershipTable table)
 {
     /// <summary>A slow read must not delay a heartbeat.</summary>
     private static readonly TimeSpan LookMax = SiloHeartbeat.Period / 3;
@@ -33,7 +31,6 @@ internal sealed class HeartbeatDemand(CasPaxosMembershipTable table, Func<SiloAd
         var before = _answered;
         _answered = await call;
         return _answered != before
-            || (await record)?.Living
-                .Any(row => row.Status == SiloStatus.Joining || !requestsHeartbeats(row.Address)) != false;
+            || (await record)?.Living.Any(static row => row.Status == SiloStatus.Joining) != false;
     }
 }

@@ -70,7 +70,7 @@ internal sealed class NodeSurvey(RegisterHost host, AcceptorMap map, IClusterMem
 
     private SlotSurvey Describe(SlotView view, Dictionary<int, Task<SlotStatus>> calls)
     {
-        // Nodes of earlier releases name no silo, but their silos have labels. A label shows no life, because
+        // A node that has never answered names no silo, but its silo has a label. A label shows no life, because
         // a successor may be the one that answers.
         var labelled = membership.CurrentSnapshot.Members.Keys.ToLookup(map.FindSlot);
         lock (_gate)

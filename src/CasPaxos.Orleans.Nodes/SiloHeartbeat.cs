@@ -1,6 +1,5 @@
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Failover;
-using CasPaxos.Orleans.Service;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -16,7 +15,6 @@ namespace CasPaxos.Orleans;
 internal sealed partial class SiloHeartbeat(
     IMembershipTable table,
     ISiloStatusOracle status,
-    SiloVersions versions,
     IClusterMembershipService membership,
     IOptions<ClusterMembershipOptions> options,
     ServiceMembership others,
@@ -24,7 +22,6 @@ internal sealed partial class SiloHeartbeat(
     JobRunner jobs,
     ILogger<SiloHeartbeat> logger) : ILifecycleParticipant<ISiloLifecycle>
 {
-    /// <summary>Silos of 5e1264c regard a silo as stale after three such periods without a heartbeat.</summary>
     public static readonly TimeSpan Period = EvictionRules.StoredHeartbeatPeriod;
 
     private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(500);
@@ -42,8 +39,7 @@ internal sealed partial class SiloHeartbeat(
             HasEndedAsync = (silo, stop) => KilledCluster.RefusesAsync(settings, silo, stop),
         };
 
-    private HeartbeatDemand? Demand =>
-        field ??= table is CasPaxosMembershipTable own ? new(own, versions.RequestsHeartbeats) : null;
+    private HeartbeatDemand? Demand => field ??= table is CasPaxosMembershipTable own ? new(own) : null;
 
     public void Participate(ISiloLifecycle lifecycle)
     {

@@ -3,7 +3,6 @@ using CasPaxos.Grpc.Serving;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Placement;
-using CasPaxos.Orleans.Service;
 using CasPaxos.Orleans.Slots;
 using CasPaxos.Partitions;
 using CasPaxos.Postgres;
@@ -53,7 +52,7 @@ internal sealed partial class SiloNode
         _arrival = new NodeArrival(_catchUp, _logger);
         _offer = new NodeOffer(_cluster)
         {
-            AreSilosCurrent = AreSilosCurrent,
+            IsSiloActive = IsActive,
             HostEnvironment = HostEnvironment.Of(services),
         };
         _cluster.Tls?.WatchFiles(loggers);
@@ -198,7 +197,7 @@ internal sealed partial class SiloNode
         var jobs = JobRunner.Of(_services);
         _watch.Start(jobs);
         role.FollowCatchUp();
-        var peers = new PeerContacts(_services, _membership ?? Service, _cluster.Node!);
+        var peers = new PeerContacts(_services, _membership ?? Service);
         _arrival.Start(peers, role, _services.GetService<HealthSources>());
         if (await server.FindCeilingAsync() is { } ceiling)
         {
@@ -259,11 +258,10 @@ internal sealed partial class SiloNode
         return view.Configuration.TeamOf(own ?? -1).IsReadQuorum(left);
     }
 
-    /// <summary>Only an active silo has seen the others, and a stopping one may have disposed its services.</summary>
-    private bool AreSilosCurrent() => _role is not null
+    /// <summary>A silo that stops may have disposed its services.</summary>
+    private bool IsActive() => _role is not null
         && _server is not null
-        && _services.GetRequiredService<ISiloStatusOracle>().CurrentStatus == SiloStatus.Active
-        && _services.GetRequiredService<SiloVersions>().CommonProtocol >= Versions.ProtocolWithWeights;
+        && _services.GetRequiredService<ISiloStatusOracle>().CurrentStatus == SiloStatus.Active;
 
     private AcceptorServerOptions ServerOptions() => new()
     {

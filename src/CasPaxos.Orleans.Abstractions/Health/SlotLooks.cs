@@ -51,7 +51,7 @@ internal static class SlotLooks
             };
         }
 
-        return status.Teams is null ? status : status with { ForbidsStop = !status.MayStop };
+        return status;
     }
 
     /// <summary>Asks one slot. If it hangs or fails, this is its status, and it does not hide the others.</summary>

@@ -28,7 +28,7 @@ internal sealed record Overview(
     /// <summary>True if one more node may stop; null if the silo that answered is too old to tell.</summary>
     public bool? MayStop { get; init; }
 
-    /// <summary>The latest decisions of the running silos, the newest first; null from an older silo.</summary>
+    /// <summary>The latest decisions of the running silos, the newest first.</summary>
     public IReadOnlyList<EvictionNote>? Evictions { get; init; }
 
     /// <summary>Why no node may stop; null if one may.</summary>

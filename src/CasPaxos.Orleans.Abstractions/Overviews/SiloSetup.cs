@@ -30,7 +30,7 @@ internal sealed record SiloSetup
     /// <summary>Why the backups lack data or have a doubtful key; null if they do not.</summary>
     public string? BackupProblem { get; init; }
 
-    /// <summary>Its settings that other silos must have too; null from release 0.5, and through such a silo.</summary>
+    /// <summary>Its settings that other silos must have too.</summary>
     public IReadOnlyList<SharedSetting>? Shared { get; init; }
 
     /// <summary>What degrades its health, apart from the slots of the service; null if that is not known.</summary>

@@ -101,7 +101,7 @@ internal static class SettingsText
                 throw new OrleansConfigurationException($"{key.Path} and {file.Path} are both set. Remove one.");
             }
 
-            // Silos of older versions use every character of a secret: see SecretForms.
+            // A secret keeps every character: see SecretForms.
             var text = Read(file);
             changes[isList ? $"{key.Path}:{FileSuffix}{count++}" : key.Path] =
                 key.Key.EndsWith("Secrets", StringComparison.Ordinal) ? text : TypedText.Trim(text);

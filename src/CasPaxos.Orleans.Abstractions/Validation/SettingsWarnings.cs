@@ -32,7 +32,7 @@ internal static partial class SettingsWarnings
 
     /// <summary>
     /// Warns of a secret that has a title or a second secret in it. It cannot be cleaned, because other parties may
-    /// have the same file and an earlier release.
+    /// use all of the same file.
     /// </summary>
     public static void AddForSecrets(object options)
     {

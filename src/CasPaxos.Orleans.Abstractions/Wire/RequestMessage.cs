@@ -12,7 +12,7 @@ internal enum RequestVerb : byte
     /// <summary>Return the latest state that the silo has seen; a linearizable read if it has seen none.</summary>
     ReadPossiblyStale,
 
-    /// <summary>Apply an operation with a token. An older silo refuses this verb, but would ignore the token.</summary>
+    /// <summary>Apply an operation with a token.</summary>
     ExecuteFenced,
 }
 

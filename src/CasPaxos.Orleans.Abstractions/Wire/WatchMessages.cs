@@ -9,9 +9,7 @@ namespace CasPaxos.Orleans.Wire;
 /// <param name="IsPrefix">True for a prefix.</param>
 /// <param name="After">The last position of the key, or the cursor of the prefix; null in a first request.</param>
 /// <param name="Wait">How long the silo may wait for a change.</param>
-/// <param name="Entry">
-/// An entry of a lock. While it waits in the queue, changes do not end the wait. Silos of 5e1264c ignore it.
-/// </param>
+/// <param name="Entry">An entry of a lock. While it waits in the queue, changes do not end the wait.</param>
 [GenerateSerializer, Immutable, Alias("caspaxos.WatchRequest")]
 internal sealed record WatchRequest(
     [property: Id(0)] string Target,

@@ -61,9 +61,6 @@ internal sealed record RegisterHostOptions(string Name, Func<IServiceProvider, I
     /// <summary>Returns the silo that sweeps one of several teams. Without one, the cluster's caretaker does.</summary>
     public Func<SlotSet, SiloAddress?>? FindTeamCaretaker { get; init; }
 
-    /// <summary>Returns true if all silos leave a team's expiry to that silo; null if they never do.</summary>
-    public Func<bool>? DoTeamsExpire { get; init; }
-
     /// <inheritdoc cref="ClusterSlots.OpenAsync" path="/*[self::summary or self::exception]"/>
     public Task<OpenedCluster> OpenAsync(IServiceProvider services, CancellationToken cancellationToken) =>
         ClusterSlots.OpenAsync(

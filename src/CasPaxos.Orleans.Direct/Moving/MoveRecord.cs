@@ -111,8 +111,8 @@ internal sealed record MoveRecord(
     };
 
     /// <summary>
-    /// True if the source has another kind of serializer, so that its payloads cannot be copied as they are. Silos of
-    /// release 0.3 drop this note, and the others add it again.
+    /// True if the source has another kind of serializer, so that its payloads cannot be copied as they are. A record
+    /// that release 0.3 has stored lacks this note, so the silos add it.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Converts { get; init; }

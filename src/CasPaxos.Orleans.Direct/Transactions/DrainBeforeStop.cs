@@ -73,7 +73,7 @@ internal sealed partial class DrainBeforeStop(
         }
         catch (Exception failure)
         {
-            LogNotDrained(failure); // A silo may be away, or of an earlier release.
+            LogNotDrained(failure); // A silo may be away, or have no guard.
         }
     }
 

@@ -28,6 +28,6 @@ internal sealed class ParticipantIdConverter : JsonConverter<ParticipantId>
     private JsonTypeInfo<Stored> ContractIn(JsonSerializerOptions options) => (JsonTypeInfo<Stored>)_contracts.GetValue(
         options, static own => new DefaultJsonTypeInfoResolver().GetTypeInfo(typeof(Stored), own));
 
-    /// <summary>It has the same JSON, so earlier releases read and write the same records.</summary>
+    /// <summary>It has the same JSON, so the records that were stored without this converter open too.</summary>
     private readonly record struct Stored(string Name, GrainReference Reference, ParticipantId.Role SupportedRoles);
 }

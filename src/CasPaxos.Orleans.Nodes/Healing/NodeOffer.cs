@@ -25,8 +25,8 @@ internal sealed class NodeOffer(CasPaxosClusterOptions options)
     /// <summary>Says that the volume of the data directory is not mounted; null if nothing shows that.</summary>
     public string? MissingVolume => _volume.FindProblem(_missingPoint);
 
-    /// <summary>True if this silo is active, and all silos that it sees know teams and weights.</summary>
-    public Func<bool> AreSilosCurrent { get; init; } = static () => false;
+    /// <summary>True if this silo is active.</summary>
+    public Func<bool> IsSiloActive { get; init; } = static () => false;
 
     public HostEnvironment HostEnvironment { get; init; } = HostEnvironment.Default;
 
@@ -83,10 +83,10 @@ internal sealed class NodeOffer(CasPaxosClusterOptions options)
     {
         Problem = MissingVolume is { } missing ? $"{facts.Place} holds no acceptor. {missing}" : null,
         Zone = Zone,
-        SilosKnowWeights = AreSilosCurrent(),
+        SilosKnowWeights = IsSiloActive(),
         MayBeSpare = options.CanBeSpare,
         Offer = _cluster is { } cluster
-            ? new StoreOffer(cluster.ClusterId, options.CanBeSpare, FreeBytes()) { MayFormTeam = AreSilosCurrent() }
+            ? new StoreOffer(cluster.ClusterId, options.CanBeSpare, FreeBytes()) { MayFormTeam = IsSiloActive() }
             : null,
     };
 

@@ -149,7 +149,7 @@ internal sealed partial class NodeRole(
         }
     }
 
-    /// <summary>It is repeated, because a process of release 0.4 drops the entry when it writes the record.</summary>
+    /// <summary>It is repeated, because the record keeps only the latest entries.</summary>
     private async Task RecordVolumeAsync(CancellationToken stop)
     {
         var volume = await new NodeVolume(options).RecordAsync(registers, stop);

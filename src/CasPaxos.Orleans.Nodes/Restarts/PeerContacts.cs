@@ -11,7 +11,7 @@ namespace CasPaxos.Orleans;
 /// Finds out whether this node and another silo reach each other's stores. The question travels on Orleans'
 /// connections, which need no names, so it also arrives while the name of this node leads nowhere.
 /// </summary>
-internal sealed class PeerContacts(IServiceProvider services, RegisterHost host, string node)
+internal sealed class PeerContacts(IServiceProvider services, RegisterHost host)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
@@ -40,9 +40,7 @@ internal sealed class PeerContacts(IServiceProvider services, RegisterHost host,
         }
 
         var view = host.View;
-        var call = _versions.ReachesMembers(peer)
-            ? _probes.ReachAsync(peer, own, view.Configuration.Incarnations[own])
-            : _probes.ProbeAsync(peer, view.Slots[own]?.Address ?? node);
+        var call = _probes.ReachAsync(peer, own, view.Configuration.Incarnations[own]);
         await ((Task)call).WaitAsync(Patience, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         OperationSender.Forget(call);
         if (!call.IsCompletedSuccessfully)

@@ -94,7 +94,7 @@ internal sealed partial class StorageBackedAcceptor(
         ArgumentNullException.ThrowIfNull(configuration);
 
         // Marks are not checked: a stale process learns the members from this call, and a store that has lost writes
-        // must learn that it has left, so that it stops silos of earlier releases too.
+        // must learn that it has left.
         using var deadline = Deadline(cancellationToken);
         return await guard.ConfigureAsync(configuration, deadline.Token);
     }

@@ -72,7 +72,6 @@ public static class CasPaxosSiloBuilderExtensions
         services.AddSingleton<AcceptorMap>();
         services.AddSingleton<LocalAcceptors>();
         services.AddSingleton<IGrainPropertiesProvider, SlotLabel>();
-        services.AddSingleton<IGrainPropertiesProvider, SiloVersions.Label>();
         services.AddSingleton<SiloVersions>();
         services.AddSingleton<ServiceReporter>();
         services.AddSingleton<ClusterMonitor>();

@@ -69,12 +69,8 @@ internal static class ServiceHost
             TombstoneAge = options.TombstoneAge,
             EraseInterval = options.EraseInterval,
             FindCaretaker = () => services.GetRequiredService<AcceptorMap>().FindCaretaker(),
-            FindTeamCaretaker = team => AcceptorMap.FindTeamCaretaker(
-                team,
-                services.GetRequiredService<AcceptorMap>().Silos(),
-                services.GetRequiredService<SiloVersions>().SweepsItsTeam),
-            DoTeamsExpire = () => services.GetRequiredService<AcceptorMap>().Silos()
-                .All(silo => services.GetRequiredService<SiloVersions>().ExpiresItsTeam(silo.Address)),
+            FindTeamCaretaker = team =>
+                AcceptorMap.FindTeamCaretaker(team, services.GetRequiredService<AcceptorMap>().Silos()),
         };
     }
 }

@@ -67,11 +67,10 @@ internal sealed class AcceptorMap(
     public SiloAddress? FindCaretaker() =>
         Place(new AcceptorAddress(0, 0), All, AcceptorPlacementPolicy.Preferred, Silos(labels.FindUpdatedSlot));
 
-    /// <summary>Returns the able silo with the team's first slot; null if the team has none.</summary>
-    public static SiloAddress? FindTeamCaretaker(
-        SlotSet team, IEnumerable<LabelledSilo> silos, Predicate<SiloAddress> isAble) => (
+    /// <summary>Returns the silo with the team's first slot; null if the team has none.</summary>
+    public static SiloAddress? FindTeamCaretaker(SlotSet team, IEnumerable<LabelledSilo> silos) => (
         from silo in silos
-        where silo.Slot is { } slot && team.Contains(slot) && isAble(silo.Address)
+        where silo.Slot is { } slot && team.Contains(slot)
         orderby silo.Slot, silo.Address
         select silo.Address).FirstOrDefault();
 
@@ -84,11 +83,9 @@ internal sealed class AcceptorMap(
         var silos = new List<LabelledSilo>(members.Count);
         foreach (var (address, manifest) in manifests.Current.Silos)
         {
-            // Older silos list the grain even without the register service. Only the service adds its properties.
             if (members.TryGetValue(address, out var member)
                 && member.Status == SiloStatus.Active
-                && manifest.Grains.TryGetValue(SlotLabel.AcceptorType, out var grain)
-                && grain.Properties.Keys.Any(static key => key.StartsWith("caspaxos.", StringComparison.Ordinal)))
+                && manifest.Grains.TryGetValue(SlotLabel.AcceptorType, out var grain))
             {
                 silos.Add(new LabelledSilo(address, findSlot(SlotLabel.Read(grain))));
             }

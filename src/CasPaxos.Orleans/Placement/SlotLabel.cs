@@ -17,7 +17,7 @@ namespace CasPaxos.Orleans.Placement;
 /// </remarks>
 internal sealed class SlotLabel(IOptions<CasPaxosOptions> options, IServiceProvider services) : IGrainPropertiesProvider
 {
-    public static readonly GrainType AcceptorType = GrainType.Create("caspaxos.acceptor");
+    public static readonly GrainType AcceptorType = ManifestLabel.AcceptorType;
 
     private const string Property = "caspaxos.store";
 

@@ -19,7 +19,6 @@ internal sealed partial class BackgroundVerifier : ILifecycleParticipant<ISiloLi
     private static readonly TimeSpan StoreInterval = TimeSpan.FromMinutes(1);
 
     private readonly SiloRegisters _registers;
-    private readonly SiloVersions _versions;
     private readonly CasPaxosOptions _options;
     private readonly ILogger _logger;
     private readonly RegisterHost _stores;
@@ -31,19 +30,15 @@ internal sealed partial class BackgroundVerifier : ILifecycleParticipant<ISiloLi
     public BackgroundVerifier(
         SiloRegisters registers,
         RegisterHost stores,
-        SiloVersions versions,
         JobRunner jobs,
         IOptions<CasPaxosOptions> options,
         ILogger<BackgroundVerifier> logger)
     {
-        (_registers, _versions, _options, _logger) = (registers, versions, options.Value, logger);
+        (_registers, _options, _logger) = (registers, options.Value, logger);
         (_stores, _jobs) = (stores, jobs);
         _telemetry = VerifierTelemetry.Of(stores.HostEnvironment);
         _telemetry.Show(this);
     }
-
-    /// <summary>An older silo would show the register with the results to applications.</summary>
-    private bool MayStore => _versions.CommonProtocol >= Versions.ProtocolWithSystemKeys;
 
     private bool IsMine => _stores.View.CanList && _stores.Caretaker.IsHere();
 
@@ -60,7 +55,7 @@ internal sealed partial class BackgroundVerifier : ILifecycleParticipant<ISiloLi
 
     private async Task VerifyAsync(RegisterClient client, CancellationToken stop)
     {
-        _record = MayStore ? await VerificationRecord.ReadAsync(client, stop) : _record;
+        _record = await VerificationRecord.ReadAsync(client, stop);
         var report = _record.Running ?? new VerificationReport();
         var pace = Pace.ForPeriodic(client, _options.VerifyRate, patience: TimeSpan.MaxValue);
         var verifier = new Verifier(client, pace, _options.VerifyRepairs);
@@ -79,7 +74,7 @@ internal sealed partial class BackgroundVerifier : ILifecycleParticipant<ISiloLi
                 return;
             }
 
-            if ((report.Ended is not null || client.Time.GetElapsedTime(storedAt) >= StoreInterval) && MayStore)
+            if (report.Ended is not null || client.Time.GetElapsedTime(storedAt) >= StoreInterval)
             {
                 await _record.WriteAsync(client, stop);
                 storedAt = client.Time.GetTimestamp();

@@ -28,7 +28,7 @@ internal sealed class ClusterJobs(
         {
             calls = _calls = membership.CurrentSnapshot.Members.Values
                 .Where(member => member.Status == SiloStatus.Active && !member.SiloAddress.Equals(self.SiloAddress))
-                .Select(static member => member.SiloAddress).Where(versions.TellsJobs)
+                .Select(static member => member.SiloAddress).Where(versions.HasService)
                 .ToDictionary(static silo => silo, Ask);
         }
 

@@ -13,7 +13,7 @@ internal sealed class PeerClocks(
     [
         .. membership.CurrentSnapshot.Members.Values
             .Where(member => member.Status == SiloStatus.Active && !member.SiloAddress.Equals(self.SiloAddress))
-            .Select(static member => member.SiloAddress).Where(versions.TellsTime).Order(),
+            .Select(static member => member.SiloAddress).Where(versions.HasService).Order(),
     ];
 
     public async Task<DateTimeOffset?> ReadAsync(SiloAddress silo, CancellationToken cancellationToken)

@@ -3,7 +3,6 @@ using CasPaxos.Orleans.Acceptors;
 using CasPaxos.Orleans.Direct.Clocks;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Placement;
-using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
 using Microsoft.Extensions.Options;
 
@@ -70,7 +69,7 @@ internal sealed class ServiceReporter(
         Latest = new(status.Epoch, TeamHealth.Of(status.Teams, status.Slots.Select(SlotHealth.Of), configuration));
         return status with
         {
-            SilosKnowWeights = versions.CommonProtocol >= Versions.ProtocolWithWeights,
+            SilosKnowWeights = true,
             Silos =
             [
                 .. membership.CurrentSnapshot.Members.Values

@@ -1,6 +1,5 @@
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Reconfiguration;
-using CasPaxos.Registers;
 using CasPaxos.Registers.Membership;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -27,7 +26,6 @@ internal sealed partial class SiloCluster : IRegisterCluster, ILifecycleParticip
         SiloRegisters registers,
         RegisterHost stores,
         StoreProbes probes,
-        SiloVersions versions,
         IOptions<CasPaxosOptions> options,
         ILogger<SiloCluster> logger)
     {
@@ -36,8 +34,7 @@ internal sealed partial class SiloCluster : IRegisterCluster, ILifecycleParticip
         {
             AskSilosAsync = probes.FindProblemAsync,
             FindNode = stores.FindNewMember,
-            DoSilosKnowWeightsAsync =
-                _ => Task.FromResult<bool?>(versions.CommonProtocol >= Versions.ProtocolWithWeights),
+            DoSilosKnowWeightsAsync = static _ => Task.FromResult<bool?>(true),
             FindStore = (slot, incarnation) => stores.Find(slot, incarnation)?.Acceptor,
         };
         _job = new("member changes", options.Value.MemberChangeRest, ContinueRestingAsync)

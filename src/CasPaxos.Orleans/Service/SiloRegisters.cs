@@ -22,21 +22,12 @@ internal sealed class SiloRegisters(
     : HostedRegisters(host, host.Options, options.Value.Shards), IWatchable
 {
     // Resolved late, because the membership may itself use the registers.
-    private readonly Lazy<SiloVersions> _versions = new(host.Services.GetRequiredService<SiloVersions>);
     private readonly Lazy<AcceptorMap> _map = new(host.Services.GetRequiredService<AcceptorMap>);
 
     /// <summary>The newest configuration that the proposers know.</summary>
     public Configuration Configuration => Client.Configuration;
 
-    public override Task<Outcome> ExecuteAsync(
-        RegisterKey key, Operation operation, TimeSpan? timeout, CancellationToken cancellationToken = default) =>
-        FindRefusal(operation) ?? base.ExecuteAsync(key, operation, timeout, cancellationToken);
-
     public WatchSource CreateSource(ProcessContext process) => new SiloWatchSource(process, this, Host);
-
-    /// <inheritdoc cref="SiloVersions.FindRefusal"/>
-    public Task<Outcome>? FindRefusal(Operation operation) =>
-        operation.Token is not null && _versions.Value.FindRefusal(operation) is { } no ? Task.FromResult(no) : null;
 
     /// <summary>Returns the acceptor grain of a slot for a stripe of the registers.</summary>
     public AcceptorGrainProxy FindAcceptor(Configuration configuration, int slot, int stripe) => new(
@@ -56,8 +47,7 @@ internal sealed class SiloRegisters(
     {
         try
         {
-            var own = operation.ToOperation();
-            var outcome = FindRefusal(own) ?? Client.ExecuteOwnAsync(key, own, operation.Timeout, cancellationToken);
+            var outcome = Client.ExecuteOwnAsync(key, operation.ToOperation(), operation.Timeout, cancellationToken);
             return Answer(key, await outcome.ConfigureAwait(false));
         }
         catch (RegisterCanceledException cancelled)

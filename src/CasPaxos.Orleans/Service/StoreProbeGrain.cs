@@ -105,24 +105,19 @@ internal abstract class StoreProbeGrain(RegisterHost stores, ClusterMonitor moni
 /// Asks every silo whether it can reach a store that is to join. Acceptors can move to any silo, and the providers of
 /// each silo connect to the stores themselves.
 /// </summary>
-internal sealed class StoreProbes(AcceptorMap map, IClusterManifestProvider manifests, IGrainFactory grains)
+internal sealed class StoreProbes(AcceptorMap map, IGrainFactory grains)
 {
     /// <returns>The problem of one silo; null if no silo has one.</returns>
     public async Task<string?> FindProblemAsync(string address, CancellationToken cancellationToken)
     {
-        var problems = await Task.WhenAll(map.Silos()
-            .Where(silo => manifests.Current.Silos.GetValueOrDefault(silo.Address)?.Grains
-                .ContainsKey(GrainType.Create(StoreProbeGrain.Name)) == true) // Older silos lack the grain.
-            .Select(silo => AskAsync(silo.Address, address, cancellationToken)));
+        var problems =
+            await Task.WhenAll(map.Silos().Select(silo => AskAsync(silo.Address, address, cancellationToken)));
         return problems.OfType<string>().FirstOrDefault();
     }
 
     /// <summary>Asks a silo what it sees of the present members.</summary>
     public async Task<SiloReport> ReportAsync(SiloAddress silo) =>
         Documents.Read<SiloReport>(await GrainOn(silo).ReportAsync());
-
-    /// <inheritdoc cref="IStoreProbeGrain.ProbeAsync"/>
-    public async Task<string?> ProbeAsync(SiloAddress silo, string address) => await GrainOn(silo).ProbeAsync(address);
 
     /// <inheritdoc cref="IStoreProbeGrain.ReachAsync"/>
     public async Task<string?> ReachAsync(SiloAddress silo, int slot, Guid incarnation) =>

@@ -19,7 +19,7 @@ public sealed class HeartbeatDemandTests
         var configuration = Configuration.Majority(Guid.NewGuid(), 1, [Guid.NewGuid()]);
         var registers = new RegisterClient(configuration, [new MemoryAcceptor()]);
         _table = new(registers, new ClusterOptions(), TimeSpan.FromMinutes(1), NullLogger.Instance);
-        _demand = new(_table, silo => silo.Endpoint.Port != 2);
+        _demand = new(_table);
     }
 
     [Fact]
@@ -36,15 +36,13 @@ public sealed class HeartbeatDemandTests
         }
     }
 
-    [Theory]
-    [InlineData(2, SiloStatus.Active)]
-    [InlineData(3, SiloStatus.Joining)]
-    public async Task An_old_silo_and_a_joining_one_need_not_ask(int port, SiloStatus status)
+    [Fact]
+    public async Task A_joining_silo_need_not_ask()
     {
         await AddAsync(port: 1, SiloStatus.Active);
         await Eventually.HoldsAsync(async () => !await IsNeededAsync());
 
-        await AddAsync(port, status);
+        await AddAsync(port: 2, SiloStatus.Joining);
 
         Assert.Equal((true, true), (await IsNeededAsync(), await IsNeededAsync()));
     }

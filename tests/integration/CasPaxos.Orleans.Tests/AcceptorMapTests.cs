@@ -11,14 +11,13 @@ public sealed class AcceptorMapTests
     private const AcceptorPlacementPolicy Strict = AcceptorPlacementPolicy.Strict;
 
     [Fact]
-    public void A_team_is_swept_by_its_first_silo_that_is_not_of_an_earlier_release()
+    public void A_team_is_swept_by_its_first_silo()
     {
         LabelledSilo[] silos = [Silo(1, 0), Silo(2, 5), Silo(3, 4), Silo(4, null)];
         var team = SlotSet.Of([3, 4, 5]);
 
-        Assert.Equal(silos[2].Address, AcceptorMap.FindTeamCaretaker(team, silos, _ => true));
-        Assert.Equal(silos[1].Address, AcceptorMap.FindTeamCaretaker(team, silos, one => one != silos[2].Address));
-        Assert.Null(AcceptorMap.FindTeamCaretaker(team, silos, silos[0].Address.Equals));
+        Assert.Equal(silos[2].Address, AcceptorMap.FindTeamCaretaker(team, silos));
+        Assert.Null(AcceptorMap.FindTeamCaretaker(team, [silos[0], silos[3]]));
     }
 
     [Fact]

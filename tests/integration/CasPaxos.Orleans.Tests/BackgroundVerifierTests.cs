@@ -3,7 +3,6 @@ using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Metadata;
 
 namespace CasPaxos.Orleans.Tests;
 
@@ -18,19 +17,6 @@ public sealed class BackgroundVerifierTests : IAsyncLifetime
     public Task DisposeAsync() => _service.DisposeAsync();
 
     [SkippableFact]
-    [Trait("Category", "Slow")]
-    public async Task No_fence_is_written_while_a_silo_cannot_read_it()
-    {
-        _service.ConfigureSilo = silo => silo.Services.AddSingleton<IGrainPropertiesProvider, OlderSilo>();
-        await StartWithLagAsync(repairs: false);
-
-        var outcome = await _service.OneSilo.GetRequiredService<IRegisterClient>()
-            .WithToken(new FencingToken("lock", 1)).IncrementAsync(new RegisterKey("fenced"));
-
-        Assert.Contains("Finish the upgrade", Assert.IsType<Outcome.Unavailable>(outcome).Reason);
-    }
-
-    [SkippableFact]
     public async Task A_silo_repairs_cold_registers_and_stores_its_results()
     {
         await StartWithLagAsync(repairs: true);
@@ -41,16 +27,13 @@ public sealed class BackgroundVerifierTests : IAsyncLifetime
 
     [SkippableFact]
     [Trait("Category", "Slow")]
-    public async Task Beside_an_older_silo_the_lag_is_a_metric_but_is_not_stored()
+    public async Task Without_repairs_the_lag_stays_and_is_a_metric()
     {
-        _service.ConfigureSilo = silo => silo.Services.AddSingleton<IGrainPropertiesProvider, OlderSilo>();
         await StartWithLagAsync(repairs: false);
 
         await Eventually.HoldsAsync(() => Task.FromResult(ReadLag() == "0:0 1:7 2:0"));
         await WriteWithoutSlot1Async(8); // Only a later verification sees it, so the first one has ended by then.
         await Eventually.HoldsAsync(() => Task.FromResult(ReadLag() == "0:0 1:8 2:0"));
-
-        Assert.Null((await VerificationRecord.ReadAsync(Registers, default)).Last);
     }
 
     private string ReadLag() => string.Join(
@@ -73,11 +56,5 @@ public sealed class BackgroundVerifierTests : IAsyncLifetime
             [cluster.Acceptors[0], new Registers.Slots.MissingAcceptor("away"), cluster.Acceptors[2]]);
         await Task.WhenAll(
             Enumerable.Range(0, registers).Select(i => client.Register<int>(new RegisterKey($"{i}")).WriteAsync(i)));
-    }
-
-    private sealed class OlderSilo : IGrainPropertiesProvider
-    {
-        public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties) =>
-            properties.Remove(SiloVersions.ProtocolProperty);
     }
 }
