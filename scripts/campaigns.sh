@@ -38,7 +38,7 @@ declare -A campaigns=(
     [expiry]="$chaos events --workloads baskets --clock-hours 8760 --pairs kill+undo clock+kill undo+clock"
     [soak]="$chaos soak"
     [soak-cold]="$chaos soak --minutes 60 --rate 20 --cold 1000000"
-    [upgrade-and-grow]="$chaos events --teams 2 --pairs upgrade"
+    [upgrade-teams]="$chaos events --teams 2 --pairs upgrade"
     [upgrade]="$chaos upgrade"
     [move-in]="$chaos move-in --source AdoNet"
     [machines-grow]="$faults --filter Category=Campaign&FullyQualifiedName!~regions"

@@ -7,12 +7,9 @@ namespace CasPaxos.Strain;
 /// <summary>Runs events on our providers and on the control, and judges them.</summary>
 /// <param name="folder">It keeps the programs and the results.</param>
 /// <param name="ours">Our providers.</param>
-/// <param name="release">The commit whose packages they come from; null for this checkout.</param>
 /// <param name="seed">Chooses the victims and the times.</param>
-internal sealed class Campaign(string folder, Backing ours, string? release, int seed)
+internal sealed class Campaign(string folder, Backing ours, int seed)
 {
-    public bool ExemptsCasPaxos { get; init; }
-
     /// <summary>How often each event runs on each system, with the same seed.</summary>
     public int Runs { get; init; } = 1;
 
@@ -36,7 +33,7 @@ internal sealed class Campaign(string folder, Backing ours, string? release, int
             }
         }
 
-        Console.WriteLine($"\nSeed {seed}. Each cell has the figure of {NameOf(ours)}, and then that of the control.");
+        Console.WriteLine($"\nSeed {seed}. Each cell has the figure of {ours}, and then that of the control.");
         Console.WriteLine(
             "| event | lost writes | failed calls | answered calls | seconds to recover | its own seconds | ratio |");
         Console.WriteLine("| --- | --- | --- | --- | --- | --- | --- |");
@@ -89,12 +86,12 @@ internal sealed class Campaign(string folder, Backing ours, string? release, int
     private async Task RunAsync(StrainEvent what, Backing system, int run)
     {
         // The control runs the same program, but none of its code from our packages.
-        var program = await Programs.BuildAsync(Path.Combine(folder, release ?? "current"), release);
-        Console.WriteLine($"{DateTime.Now:HH:mm:ss} {what} on {NameOf(system)}");
+        var program = await Programs.BuildAsync(Path.Combine(folder, "current"));
+        Console.WriteLine($"{DateTime.Now:HH:mm:ss} {what} on {system}");
         var logs = Directory.CreateDirectory(Checkout.PathOf("artifacts", "strain")).FullName;
         await using var cluster =
-            new Cluster(system, Events.MachinesOf(what), Path.Combine(logs, $"{what}-{NameOf(system)}"));
-        await cluster.StartAsync(program, ExemptsCasPaxos);
+            new Cluster(system, Events.MachinesOf(what), Path.Combine(logs, $"{what}-{system}"));
+        await cluster.StartAsync(program);
         var result = await new Trial(cluster, what, seed).RunAsync();
         Console.WriteLine(
             $"  {result.Answered} answered, {result.Failed} failed, {result.Lost} lost. " +
@@ -108,9 +105,6 @@ internal sealed class Campaign(string folder, Backing ours, string? release, int
             .Select(static path => JsonSerializer.Deserialize<Result>(File.ReadAllText(path))!),
     ];
 
-    private string NameOf(Backing system) =>
-        system == Backing.Control || release is null ? $"{system}" : $"{system}-{release[..8]}";
-
     private string PathOf(StrainEvent what, Backing system, int run) =>
-        Path.Combine(folder, $"{what}-{NameOf(system)}-{seed}-{run}.json");
+        Path.Combine(folder, $"{what}-{system}-{seed}-{run}.json");
 }

@@ -64,7 +64,7 @@ internal sealed class Cluster(Backing backing, Machines machines, string logs) :
         return ready is [] ? Silos[0] : ready[Interlocked.Increment(ref _turn) % ready.Count];
     }
 
-    public async Task StartAsync(string program, bool exemptsCasPaxos)
+    public async Task StartAsync(string program)
     {
         _network = machines.HasFirewalls ? await SiloNetwork.CreateAsync(Worker + 1) : null;
         while (machines.HasModelledDisks && Disks.Count < (backing == Backing.Nodes ? Worker : 1))
@@ -73,7 +73,6 @@ internal sealed class Cluster(Backing backing, Machines machines, string logs) :
         }
 
         var shared = backing == Backing.Control ? await StartControlAsync() : await StartReplicasAsync();
-        shared["ExemptsCasPaxos"] = $"{exemptsCasPaxos}";
         shared["DOTNET_CONTENTROOT"] = Path.GetDirectoryName(program)!;
         Silos.AddRange(Enumerable.Range(0, Worker + 1).Select(place => CreateSilo(program, place, new(shared))));
         _ = SuperviseAsync();

@@ -1,5 +1,4 @@
 using System.Xml.Linq;
-using CasPaxos.Orleans.Chaos;
 using CasPaxos.Testing;
 
 namespace CasPaxos.Strain;
@@ -9,8 +8,7 @@ internal static class Programs
 {
     /// <summary>Returns the program in a folder, and builds it if it is not there.</summary>
     /// <param name="folder">It keeps the program.</param>
-    /// <param name="release">The commit whose packages it uses; null for this checkout.</param>
-    public static async Task<string> BuildAsync(string folder, string? release)
+    public static async Task<string> BuildAsync(string folder)
     {
         var program = Path.Combine(folder, "out", "Store.dll");
         if (File.Exists(program))
@@ -18,7 +16,7 @@ internal static class Programs
             return program;
         }
 
-        Console.WriteLine($"Building the application on the packages of {release ?? "this checkout"}.");
+        Console.WriteLine("Building the application on the packages of this checkout.");
         Directory.CreateDirectory(folder);
         foreach (var file in Directory.GetFiles(Checkout.PathOf("tests/tools/CasPaxos.Strain/Consumers/Store")))
         {
@@ -31,10 +29,7 @@ internal static class Programs
             Path.Combine(folder, "Directory.Build.props"),
             $"<Project><PropertyGroup><MySqlVersion>{mySql.Value}</MySqlVersion></PropertyGroup></Project>");
         using var feed = new LocalFeed();
-        await (release is null
-            ? feed.PackAsync()
-            : feed.PackReleaseAsync(
-                await Baseline.BuildLibrariesAsync(release, "CasPaxos.Orleans.Nodes", "CasPaxos.Orleans.Streams")));
+        await feed.PackAsync();
         await Processes.RunAsync(
             Processes.Command("mv", await feed.BuildAsync(folder), Path.GetDirectoryName(program)!));
         return program;

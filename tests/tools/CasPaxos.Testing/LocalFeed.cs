@@ -27,14 +27,10 @@ public sealed class LocalFeed : IDisposable
         : XDocument.Load(Checkout.PathOf("Directory.Packages.props")).Descendants("OrleansVersion").Single().Value;
 
     /// <summary>Packs the projects under <c>src</c> that are built in Release.</summary>
-    public Task PackAsync() => PackAsync(InCheckout, Version);
-
-    /// <summary>The same for the sources of a release, in another folder.</summary>
-    public Task PackReleaseAsync(string root) => PackAsync(name => Path.Combine(root, name), Version);
+    public Task PackAsync() => PackAsync(Version);
 
     /// <summary>Packs the tools and the template too. The version is one that users get by default.</summary>
     public Task PackWithToolsAsync() => PackAsync(
-        InCheckout,
         "0.0.1",
         "client\\CasPaxos.Client.csproj",
         "silo\\CasPaxos.Silo.csproj",
@@ -44,11 +40,9 @@ public sealed class LocalFeed : IDisposable
     public async Task<string> FindPackagesOfOthersAsync() =>
         (await DotnetAsync(["nuget", "locals", "global-packages", "--list"])).Split(": ")[^1];
 
-    private static string InCheckout(string name) => Checkout.PathOf(name);
-
-    private async Task PackAsync(Func<string, string> pathOf, string version, params string[] tools)
+    private async Task PackAsync(string version, params string[] tools)
     {
-        var projects = from project in Directory.GetDirectories(pathOf("src"))
+        var projects = from project in Directory.GetDirectories(Checkout.PathOf("src"))
                        let name = Path.GetFileName(project)
                        where Directory.Exists(Path.Combine(project, "bin", "Release"))
                            && File.Exists(Path.Combine(ReleaseBuild.OutputOf(project), $"{name}.dll"))
@@ -56,7 +50,7 @@ public sealed class LocalFeed : IDisposable
         projects = projects.Concat(tools);
         var filter = _folder.PathOf("built.slnf");
         await File.WriteAllTextAsync(filter, JsonSerializer.Serialize(
-            new { solution = new { path = pathOf("CasPaxos.Orleans.sln"), projects } }));
+            new { solution = new { path = Checkout.PathOf("CasPaxos.Orleans.sln"), projects } }));
         await DotnetAsync(["pack", filter, .. Alone, "--no-build", "-o", Feed, $"-p:PackageVersion={version}"]);
     }
 

@@ -20,7 +20,6 @@ internal sealed class EventCluster(SiloNetwork? network, Dictionary<string, stri
     private readonly int[] _cuts = new int[Places];
     private readonly SemaphoreSlim _cutting = new(1);
     private readonly PeriodicTimer _supervision = new(TimeSpan.FromMilliseconds(500));
-    private Machine[] _spares = [];
     private int _deployments;
 
     public DirectoryInfo Folder { get; } = Directory.CreateTempSubdirectory("caspaxos-events-");
@@ -33,11 +32,8 @@ internal sealed class EventCluster(SiloNetwork? network, Dictionary<string, stri
 
     public int Teams => Nodes.Count / TeamSize;
 
-    /// <summary>True if there are two teams, now or later. The silos get less load and longer probes.</summary>
-    public bool IsCrowded => Teams > 1 || CanGrow;
-
-    /// <summary>True while a second team has yet to be formed.</summary>
-    public bool CanGrow => _spares.Length > 0 && Teams == 1;
+    /// <summary>True if there are two teams. The silos get less load and longer probes.</summary>
+    public bool IsCrowded => Teams > 1;
 
     /// <summary>The silo of a second cluster, if there is one. It is not restarted, since it may be refused.</summary>
     public Machine? Guest { get; set; }
@@ -95,7 +91,7 @@ internal sealed class EventCluster(SiloNetwork? network, Dictionary<string, stri
     }
 
     /// <summary>Starts empty nodes, which wait for their initialisation.</summary>
-    /// <param name="programs">The folder with the application. An earlier release begins with one team.</param>
+    /// <param name="programs">The folder with the application.</param>
     public async Task StartAsync(string programs, int teams, bool hasDisks, bool hasClock)
     {
         while (hasDisks && Disks.Count < teams * TeamSize)
@@ -105,26 +101,9 @@ internal sealed class EventCluster(SiloNetwork? network, Dictionary<string, stri
 
         Clock = hasClock ? new FakeClock(Path.Combine(Folder.FullName, "clock")) : null;
         Clock?.Set(hours: 0);
-        var (present, all) = (AppContext.BaseDirectory, Enumerable.Range(0, teams * TeamSize));
-        Nodes = [.. all.Take(programs == present ? Places : TeamSize).Select(place => CreateMachine(place, programs))];
-        _spares = [.. all.Skip(Nodes.Count).Select(place => CreateMachine(place, present))];
-        await Task.WhenAll(_spares.Select(static spare => spare.HoldDownAsync()));
+        Nodes = [.. Enumerable.Range(0, teams * TeamSize).Select(place => CreateMachine(place, programs))];
         await Task.WhenAll(Nodes.Select(node => Databases?.RenewAsync(node) ?? Task.CompletedTask));
         _ = SuperviseAsync();
-    }
-
-    /// <summary>Starts the nodes of the second team as spares.</summary>
-    public Task StartSparesAsync()
-    {
-        Nodes = [.. Nodes, .. _spares];
-        Array.ForEach(_spares, static spare => spare.Release());
-        return WaitUntilReadyAsync(_spares);
-    }
-
-    public async Task StopSparesAsync()
-    {
-        await Task.WhenAll(_spares.Select(static spare => spare.HoldDownAsync(isOrderly: true)));
-        Nodes = [.. Nodes.Except(_spares)];
     }
 
     public Machine CreateMachine(int place, string programs) => new(
@@ -211,10 +190,8 @@ internal sealed class EventCluster(SiloNetwork? network, Dictionary<string, stri
     private SiloProcess Start(Machine machine)
     {
         var isNode = machine.Place < Nodes.Count;
-        var isSpare = _spares.Contains(machine);
-        var named = isSpare ? Nodes : Nodes.Except(_spares); // Nobody changes the settings of the first nodes.
         var ofNodes = TestNodes.SettingsOf(
-            [.. named.Select(static node => node.Node)],
+            [.. Nodes.Select(static node => node.Node)],
             isNode && Databases is null ? machine.Place : null,
             machine.DataDirectory);
         if (Databases is not null)
@@ -232,11 +209,6 @@ internal sealed class EventCluster(SiloNetwork? network, Dictionary<string, stri
             ["Silo:IsCrowded"] = $"{IsCrowded}",
             ["Silo:ClusterId"] = isNode ? $"deployment-{_deployments}" : $"second-{machine.SiloPort}",
         };
-        if (isSpare)
-        {
-            settings["CasPaxos:Cluster:CanBeSpare"] = "true";
-        }
-
         var log = Path.Combine(Folder.FullName, $"silo-{machine.Place}.log");
         var clock = machine.Place == 0 ? Clock : null;
         File.AppendAllText(log, $"{DateTime.Now:HH:mm:ss} The campaign starts {machine.Programs}\n");

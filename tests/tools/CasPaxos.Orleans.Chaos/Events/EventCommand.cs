@@ -56,8 +56,7 @@ internal static class EventCommand
 
     private static readonly Option<int> Teams = new Option<int>("--teams")
     {
-        Description = "With 2, there are six nodes, and the events begin during a hand-over of partitions. An " +
-            "upgrade begins with three nodes, and they grow afterwards.",
+        Description = "With 2, there are six nodes, and the events begin during a hand-over of partitions.",
         DefaultValueFactory = _ => 1,
     }.AcceptOnlyFromAmong("1", "2");
 
@@ -122,7 +121,6 @@ internal static class EventCommand
         Skip(rounds, Incident.FullDisk, parsed.GetValue(Cold) > 0 ? "A modelled disk is never full." : null);
         var hasDatabases = parsed.GetValue(Store) == AdoNet;
         Skip(rounds, Incident.FullDisk, hasDatabases ? "It fills only the disks of nodes." : null);
-        Skip(rounds, Incident.Upgrade, hasDatabases ? "The latest release has no replicas in MariaDB." : null);
         if (rounds.Exists(static round => round.Has(Incident.FullDisk)))
         {
             Skip(rounds, Incident.FullDisk, await NodeDisk.SkipReasonAsync());

@@ -63,27 +63,6 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
         }
     }
 
-    /// <summary>While a silo of an earlier release runs, spares must form no team, and the command says why.</summary>
-    public async Task TryToGrowTooEarlyAsync()
-    {
-        await cluster.StartSparesAsync();
-        var (_, output) = await InsistAsync(async () =>
-        {
-            var (exitCode, output) = await RunAsync("cluster grow --to 6 --wait 0");
-            Expect.That(exitCode != 0, $"The cluster has grown beside a silo of an earlier release: {output}");
-            return (output.Contains("earlier release", StringComparison.Ordinal) ? 0 : exitCode, output);
-        });
-        EventRun.Report($"  Growing is refused: {output.Trim().Split('\n')[^1]}");
-        await cluster.StopSparesAsync();
-    }
-
-    public async Task GrowAsync()
-    {
-        await cluster.StartSparesAsync();
-        var (_, output) = await InsistAsync(() => RunAsync("cluster grow --to 6"));
-        EventRun.Report($"  The cluster has grown:\n{output.TrimEnd()}");
-    }
-
     public async Task BackUpAsync()
     {
         _backup.Began = Timeline.Now;

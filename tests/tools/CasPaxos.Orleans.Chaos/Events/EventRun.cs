@@ -45,9 +45,7 @@ internal sealed class EventRun : IAsyncDisposable
         await _server.StartAsync();
         await Cluster.AddCloudDisksAsync(_archive is null ? 0 : teams);
         await Cluster.StartAsync(
-            rounds[0].Has(Incident.Upgrade)
-                ? await Baseline.BuildApplicationAsync(beforeTeams: teams > 1)
-                : AppContext.BaseDirectory,
+            rounds[0].Has(Incident.Upgrade) ? await Baseline.BuildApplicationAsync() : AppContext.BaseDirectory,
             teams,
             hasDisks: rounds.Any(static round => round.Has(Incident.FullDisk, Incident.Outage))
                 && _archive is null && Cluster.Databases is null && await NodeDisk.SkipReasonAsync() is null,
@@ -90,7 +88,6 @@ internal sealed class EventRun : IAsyncDisposable
             await Cluster.WaitUntilReadyAsync(Cluster.Nodes);
             await (CampaignDefaults.AreKept && round.Has(Incident.KillAll) ? PoisonAsync() : Task.CompletedTask);
             Report("  The events have ended.");
-            await (Cluster.CanGrow ? _commands.GrowAsync() : Task.CompletedTask);
             await FinishHandOverAsync();
             await WaitForProgressAsync(each: 3);
         }

@@ -17,7 +17,6 @@ internal sealed class Incidents(
     /// <summary>Each event takes the first, so that two events hit different nodes.</summary>
     private readonly Queue<Machine> _victims = new(cluster.Nodes.OrderBy(_ => random.Next()));
     private string _slot = "";
-    private Machine? _stopped;
 
     /// <summary>True to keep a restore from the judge.</summary>
     public bool IsControl { get; init; }
@@ -236,29 +235,15 @@ internal sealed class Incidents(
         cluster.Guest = null;
     }
 
-    /// <summary>
-    /// Most events meet old and new silos side by side. But silos of the latest release lose data in some, so these
-    /// happen while the last old silo is down for its upgrade.
-    /// </summary>
+    /// <summary>The events then meet old and new silos side by side.</summary>
     private async Task PrepareUpgradeAsync()
     {
-        var isLate = round.Has(
-            Incident.Outage, Incident.FullDisk, Incident.Undo, Incident.NewClusterId, Incident.SecondCluster);
-        foreach (var node in cluster.Nodes.Take(isLate ? 2 : 1))
-        {
-            await UpgradeAsync(node);
-            await cluster.WaitUntilReadyAsync([node]);
-        }
-
-        await (cluster.CanGrow ? commands.TryToGrowTooEarlyAsync() : Task.CompletedTask);
-        _stopped = isLate ? cluster.Nodes[2] : null;
-        await (_stopped?.HoldDownAsync(isOrderly: true) ?? Task.CompletedTask);
-        _stopped?.Programs = Present;
+        await UpgradeAsync(cluster.Nodes[0]);
+        await cluster.WaitUntilReadyAsync([cluster.Nodes[0]]);
     }
 
     private async Task FinishUpgradeAsync()
     {
-        _stopped?.Release();
         foreach (var node in cluster.Nodes.Where(static node => node.Programs != Present))
         {
             await cluster.WaitUntilReadyAsync(cluster.Nodes);

@@ -1,14 +1,9 @@
-using System.Globalization;
 using CasPaxos.Testing;
 
 namespace CasPaxos.Orleans.Chaos;
 
-/// <summary>A released commit, with its protocol version.</summary>
-internal sealed record Release(string Commit, int Protocol)
-{
-    /// <summary>True if it knows neither teams, weights and compression, nor today's files of nodes.</summary>
-    public bool IsBeforeTeams => Protocol < 5;
-}
+/// <summary>A released commit.</summary>
+internal sealed record Release(string Commit);
 
 /// <summary>Builds the programs of the commits in baseline.txt, in the user's local application data.</summary>
 internal static class Baseline
@@ -20,35 +15,21 @@ internal static class Baseline
     private static readonly SemaphoreSlim Turn = new(1);
 
     /// <summary>The latest one comes first.</summary>
-    public static IEnumerable<Release> Releases => ReadLines("release").Reverse()
-        .Select(static words => new Release(words[1], int.Parse(words[2], CultureInfo.InvariantCulture)));
-
-    public static string Refused => ReadLines("refused").Single()[1];
+    public static IEnumerable<Release> Releases => File.ReadLines(Checkout.PathOf(Project, "Upgrades", "baseline.txt"))
+        .Select(static line => line.Split(' ')).Where(static words => words[0] == "release").Reverse()
+        .Select(static words => new Release(words[1]));
 
     /// <summary>Builds a commit, unless an earlier run has done so.</summary>
     /// <returns>The folder with its programs.</returns>
     public static Task<string> BuildAsync(string commit) => BuildAsync(commit, Project, "built", sources: []);
 
     /// <summary>Builds today's application of the campaign <c>events</c> on the latest release.</summary>
-    /// <param name="beforeTeams">True for the latest one beside which a cluster must refuse to grow.</param>
     /// <returns>The folder with the program.</returns>
-    public static Task<string> BuildApplicationAsync(bool beforeTeams) => BuildAsync(
-        Releases.First(release => release.IsBeforeTeams || !beforeTeams).Commit,
+    public static Task<string> BuildApplicationAsync() => BuildAsync(
+        Releases.First().Commit,
         Application,
         "application-built",
         [.. Directory.GetFiles(Checkout.PathOf(Application)).Order()]);
-
-    /// <summary>Builds some libraries of a commit, with those that they use.</summary>
-    /// <returns>The folder with its sources.</returns>
-    public static async Task<string> BuildLibrariesAsync(string commit, params string[] libraries)
-    {
-        foreach (var library in libraries)
-        {
-            await BuildAsync(commit, $"src/{library}", $"{library}-built", sources: []);
-        }
-
-        return FolderOf(commit);
-    }
 
     /// <summary>Builds the command <c>caspaxos</c> of a commit.</summary>
     /// <returns>The folder with the program.</returns>
@@ -69,10 +50,6 @@ internal static class Baseline
             Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.Create),
         "caspaxos-baselines",
         commit);
-
-    private static IEnumerable<string[]> ReadLines(string role) =>
-        File.ReadLines(Checkout.PathOf(Project, "Upgrades", "baseline.txt"))
-            .Select(static line => line.Split(' ')).Where(words => words[0] == role);
 
     private static async Task<string> BuildAsync(string commit, string project, string marker, string[] sources)
     {

@@ -6,16 +6,14 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace CasPaxos.Orleans.Chaos;
 
-/// <summary>Runs silos of an older commit and of this one in one cluster, under load.</summary>
+/// <summary>Runs silos of a release and of this commit in one cluster, under load.</summary>
 /// <param name="store">Embedded or PostgreSQL.</param>
-/// <param name="program">The file name of the silos' program.</param>
 /// <param name="seed">Chooses the operations.</param>
-internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IAsyncDisposable
+internal sealed class UpgradeRun(StoreKind store, int seed) : IAsyncDisposable
 {
     private const int Slots = 3;
     private const int Grains = 10;
-    private const int Diaries = 30;
-    private const int ProtocolBeforePacking = 4;
+    private const string SiloProgram = "CasPaxos.Orleans.Chaos.dll";
     private const string Weigh = "cluster weights 2 1 1 --accept-risk --allow-shared-server";
 
     private static readonly string Present = AppContext.BaseDirectory;
@@ -26,16 +24,11 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
     private readonly List<Dictionary<string, string>> _settings = [];
     private readonly SiloProcess[] _silos = new SiloProcess[Slots];
     private int _steps;
-    private bool _verifies; // Silos of both versions then verify each other's records. Refused commits cannot.
 
-    /// <summary>
-    /// Upgrades one silo after the other, and then takes each upgrade back. A node that has migrated its file cannot
-    /// go back: the older program must refuse the file, and do it no harm.
-    /// </summary>
+    /// <summary>Upgrades one silo after the other, and then takes each upgrade back.</summary>
     public async Task RollAsync(Release release)
     {
         var older = await Baseline.BuildAsync(release.Commit);
-        _verifies = true;
         await StartAsync(older);
         using var host = SiloClients.Build(
             SiloProcessCluster.ClusterId, [.. _silos.Select(silo => silo.Gateway)], _ => { });
@@ -52,22 +45,10 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
             for (var slot = 0; slot < Slots; slot++)
             {
                 Expect.That(await _silos[slot].StopAsync() == 0, $"a silo did not stop well: {_silos[slot].ReadLog()}");
-                var isRefused = programs == older && store == StoreKind.Embedded && release.IsBeforeTeams;
-                await (isRefused ? ExpectRefusalAsync(slot, older) : Task.CompletedTask);
-                await StartSilo(slot, isRefused ? Present : programs).WaitUntilReadyAsync();
+                await StartSilo(slot, programs).WaitUntilReadyAsync();
                 await UseAsync(grains, older, _silos[slot]);
-                if (programs == Present && slot < Slots - 1 && release.IsBeforeTeams)
-                {
-                    await ExpectNoWeightsAsync();
-                }
-
-                if (programs == Present && release.Protocol == ProtocolBeforePacking)
-                {
-                    await ExpectPackingOnlyAtTheEndAsync(grains, older, upgraded: slot + 1);
-                }
-
                 Console.WriteLine(
-                    $"Silo {slot} is {(isRefused ? "still new" : programs == older ? "old again" : "new")}. " +
+                    $"Silo {slot} is {(programs == older ? "old again" : "new")}. " +
                     $"Longest gap: {load.Meter.TakeGaps().OfOneKey.TotalMilliseconds:N0} ms.");
             }
         }
@@ -86,24 +67,6 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
         Console.WriteLine($"{verdicts.Operations:N0} operations, 0 failed, LINEARIZABLE.");
     }
 
-    /// <summary>
-    /// Starts a new silo on data of a commit that was never released. It must refuse it, and do it no harm.
-    /// </summary>
-    /// <param name="older">The folder with the programs of the older commit.</param>
-    public async Task RefuseAsync(string older)
-    {
-        await StartAsync(older);
-        await CommandAsync(older, "put kept value --allow-shared-server");
-        await _silos[0].StopAsync();
-
-        var refusal = await ExpectRefusalAsync(0, Present);
-
-        await StartSilo(0, older).WaitUntilReadyAsync();
-        await _silos[1].StopAsync();
-        Expect.That(await CommandAsync(older, "get kept --allow-shared-server") == "value", "a value was lost");
-        Console.WriteLine($"Refused, and the old version still has its data: {refusal}");
-    }
-
     public async ValueTask DisposeAsync()
     {
         foreach (var part in Enumerable.Reverse(_owned))
@@ -112,53 +75,6 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
         }
 
         _folder.Delete(recursive: true);
-    }
-
-    /// <summary>Starts a silo on a store of another format, and returns the line with which it refuses it.</summary>
-    private async Task<string> ExpectRefusalAsync(int slot, string programs)
-    {
-        var silo = StartSilo(slot, programs);
-        var refusal = await Eventually.ReachedAsync(
-            () => Task.FromResult(
-                silo.ReadLog().Split('\n').FirstOrDefault(line => line.Contains("this library reads"))),
-            line => line is not null || silo.Id is null);
-        Expect.That(refusal is not null, $"the silo has not named the formats: {silo.ReadLog()}");
-        await silo.KillAsync();
-        return refusal!.Trim();
-    }
-
-    /// <summary>An old node would count slots in place of votes.</summary>
-    private async Task ExpectNoWeightsAsync()
-    {
-        if (store == StoreKind.Embedded)
-        {
-            var command = StartCommand(Present, Weigh);
-            Expect.That(
-                await command.WaitForExitAsync() == 2 && command.ReadLog().Contains("knows no weights"),
-                $"weights were not refused beside an old node: {command.ReadLog()}");
-        }
-    }
-
-    /// <summary>
-    /// Each restart moves grains with large states, also from new silos to old ones. The old command line cannot
-    /// unpack, so it shows what the slots have.
-    /// </summary>
-    private async Task ExpectPackingOnlyAtTheEndAsync(IGrainFactory grains, string older, int upgraded)
-    {
-        var page = new string('x', 4_000);
-        foreach (var diary in Enumerable.Range(0, Diaries).Select(number => grains.GetGrain<IDiaryGrain>($"{number}")))
-        {
-            await diary.ApplyAsync("append", page);
-            Expect.That((await diary.ApplyAsync("read", "")).Length == upgraded * page.Length, "a diary has lost text");
-        }
-
-        var file = Path.Combine(_folder.FullName, $"diaries-{upgraded}");
-        await CommandAsync(
-            older, $"export {file} --prefix grains/{SiloProcessCluster.ClusterId}/diary/ --allow-shared-server");
-        var plain = File.ReadLines(file).Count(line => line.Length > page.Length);
-        var found = $"With {upgraded} of {Slots} silos upgraded, {plain} of {Diaries} large states are uncompressed.";
-        Expect.That(upgraded < Slots ? plain == Diaries : plain < Diaries, found);
-        Console.WriteLine(found);
     }
 
     /// <summary>Uses grain states and reminders, and the command lines of both versions through one silo.</summary>
@@ -195,7 +111,7 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
             await (store == StoreKind.Embedded ? silo.WaitUntilListeningAsync(new(_stores[slot])) : Task.CompletedTask);
         }
 
-        await OutputOfAsync(Start(_settings[Slots], "init", Path.Combine(programs, program)));
+        await OutputOfAsync(Start(_settings[Slots], "init", Path.Combine(programs, SiloProgram)));
         await Task.WhenAll(_silos.Select(silo => silo.WaitUntilReadyAsync()));
     }
 
@@ -211,19 +127,14 @@ internal sealed class UpgradeRun(StoreKind store, string program, int seed) : IA
         [MixedSilo.HostsGrains] = "true",
     };
 
-    private SiloProcess StartSilo(int slot, string programs) =>
-        _silos[slot] = Start(
-            _verifies ? new(_settings[slot]) { ["CasPaxos:VerifyInterval"] = "00:00:01" } : _settings[slot],
-            "run",
-            Path.Combine(programs, program));
+    /// <summary>The silos of both versions verify each other's records.</summary>
+    private SiloProcess StartSilo(int slot, string programs) => _silos[slot] = Start(
+        new(_settings[slot]) { ["CasPaxos:VerifyInterval"] = "00:00:01" }, "run", Path.Combine(programs, SiloProgram));
 
-    private Task<string> CommandAsync(string programs, string arguments) =>
-        OutputOfAsync(StartCommand(programs, arguments));
-
-    private SiloProcess StartCommand(string programs, string arguments) => Start(
+    private Task<string> CommandAsync(string programs, string arguments) => OutputOfAsync(Start(
         new() { ["CASPAXOS_SECRET"] = TestNodes.ClusterSecret, ["CASPAXOS_DIRECT"] = string.Join('|', _stores) },
         $"{arguments} --timeout 60",
-        Path.Combine(programs, "caspaxos-cli.dll"));
+        Path.Combine(programs, "caspaxos-cli.dll")));
 
     private static async Task<string> OutputOfAsync(SiloProcess command)
     {

@@ -58,9 +58,7 @@ await app.RunAsync(settings["HttpUrl"]);
 Task DemandTenant(IIncomingGrainCallContext call)
 {
     var name = call.InterfaceMethod.DeclaringType!.FullName!;
-    var isExempt = name.StartsWith("Orleans.", StringComparison.Ordinal)
-        || (name.StartsWith("CasPaxos.", StringComparison.Ordinal) && settings.GetValue<bool>("ExemptsCasPaxos"));
-    return isExempt || RequestContext.Get(Site.Tenant) is not null
+    return name.StartsWith("Orleans.", StringComparison.Ordinal) || RequestContext.Get(Site.Tenant) is not null
         ? call.Invoke()
         : throw new UnauthorizedAccessException($"The call of {name} has no tenant.");
 }
