@@ -1,6 +1,5 @@
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Reconfiguration;
-using CasPaxos.Registers;
 using CasPaxos.Registers.Membership;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
