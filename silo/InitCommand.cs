@@ -1,7 +1,6 @@
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Postgres;
-using CasPaxos.Registers;
 using CasPaxos.Registers.Slots;
 using Orleans.Configuration;
 
@@ -87,7 +86,7 @@ internal static class InitCommand
 
         if (connectionStrings.Count == 0)
         {
-            Say($"The slots are in grain storage: {Elsewhere}.");
+            Console.WriteLine($"The replicas are in grain storage: {Elsewhere}.");
             return;
         }
 
@@ -181,12 +180,12 @@ internal static class InitCommand
 
     private static void Tell(Configuration made, IEnumerable<string> warnings)
     {
-        Say(
-            $"Cluster {made.ClusterId}, epoch {made.Epoch}: {made.Slots} slots, {made.PrepareQuorum} must promise, " +
-            $"{made.AcceptQuorum} must accept.");
+        Console.WriteLine(
+            $"Cluster {made.ClusterId}, epoch {made.Epoch}: {made.Slots} replicas, {made.PrepareQuorum} must " +
+            $"promise, {made.AcceptQuorum} must accept.");
         for (var slot = 0; slot < made.Slots; slot++)
         {
-            Say($"Slot {slot}: incarnation {made.Incarnations[slot]}.");
+            Console.WriteLine($"Replica {slot}: incarnation {made.Incarnations[slot]}.");
         }
 
         foreach (var warning in warnings.Concat(DatabaseStores.FindCaveats(made)))
@@ -218,7 +217,4 @@ internal static class InitCommand
             $"{Elsewhere}: this initialises the replicas in databases too.",
         ]);
     }
-
-    /// <summary>A pipe gets the released words, which scripts look for.</summary>
-    private static void Say(string line) => Console.WriteLine(Console.IsOutputRedirected ? line : ManualWords.Of(line));
 }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Serialization;
 using CasPaxos.Healing;
 using CasPaxos.Orleans.Validation;
 using CasPaxos.Partitions;
@@ -66,11 +67,11 @@ internal static class AutoCommand
         var (now, nodes) = (TimeProvider.System.GetUtcNow(), Describe(view, healing).ToList());
         var pausedUntil = healing.PausedUntil > now ? healing.PausedUntil : null;
         var table = new TextTable("ADDRESS", "ROLE", "STATE", "ZONE");
-        nodes.ForEach(node => table.Add(node.Address, Wording.Of(node.Role), node.State, node.Zone ?? "-"));
+        nodes.ForEach(node => table.Add(node.Address, node.Place, node.State, node.Zone ?? "-"));
         return context.Finish(
             ExitCodes.Applied,
             new { on = healing.On == true, pausedUntil, nodes, grows = healing.Grows },
-            [Wording.Of(healing.Describe(now)), .. table.Lines(), .. Advise(view, healing)]);
+            [healing.Describe(now), .. table.Lines(), .. Advise(view, healing)]);
     }
 
     private static TimeSpan ReadPause(CommandContext context) => (context.Get(Action), context.Get(For)) switch
@@ -92,10 +93,14 @@ internal static class AutoCommand
         {
             var address = members[member.Slot].Address ?? "-";
             var state = member.Serves ? "serves" : empty.ContainsKey(address) ? "empty" : "down";
-            var team = view.Record.Configuration is { Map: not null } grown
-                ? $", team {grown.TeamOf(member.Slot).Holder.Team}"
-                : "";
-            yield return new(address, $"slot {member.Slot}{team}", state, member.Zone);
+            var line = new NodeLine(address, $"slot {member.Slot}", state, member.Zone, $"replica {member.Slot}");
+            if (view.Record.Configuration is { Map: not null } grown)
+            {
+                var team = grown.TeamOf(member.Slot).Holder.Team;
+                line = line with { Role = $"{line.Role}, team {team}", Place = $"{line.Place}, shard {team}" };
+            }
+
+            yield return line;
         }
 
         foreach (var spare in healing.Spares.Where(spare => members.All(member => member.Address != spare)))
@@ -105,7 +110,7 @@ internal static class AutoCommand
                 : healing.Draining.Contains(spare) ? "drained"
                 : node.FreeBytes > view.Members.Max(static member => member.Bytes) ? "ready"
                 : "too small";
-            yield return new(spare, "spare", state, node?.Zone);
+            yield return new(spare, "spare", state, node?.Zone, "spare");
         }
     }
 
@@ -122,5 +127,7 @@ internal static class AutoCommand
         }
     }
 
-    private sealed record NodeLine(string Address, string Role, string State, string? Zone);
+    /// <summary>Scripts read the role in JSON, so it has the words of JSON. The table shows the place.</summary>
+    private sealed record NodeLine(
+        string Address, string Role, string State, string? Zone, [property: JsonIgnore] string Place);
 }

@@ -30,7 +30,7 @@ internal sealed class ClusterReport(Printer printer) : IProgress<ConfigurationRe
         {
             (_first, _next) = (value, Interval);
             _clock.Restart();
-            var what = Wording.Of(MemberCommands.Describe(value));
+            var what = MemberCommands.Describe(value);
             printer.Note($"Change {change.Id}, epoch {value.Configuration.Epoch}: {what}");
         }
         else if (_clock.Elapsed >= _next)
@@ -72,7 +72,7 @@ internal sealed class ClusterReport(Printer printer) : IProgress<ConfigurationRe
         var table = new TextTable("EPOCH", "TIME", "BY", "WHAT", "REASON");
         foreach (var one in cluster.History)
         {
-            table.Add($"{one.Epoch}", $"{one.At:u}", one.By, Wording.Of(one.What), Wording.Of(one.Reason ?? "-"));
+            table.Add($"{one.Epoch}", $"{one.At:u}", one.By, one.What, one.Reason ?? "-");
         }
 
         return table.Lines();
@@ -81,7 +81,7 @@ internal sealed class ClusterReport(Printer printer) : IProgress<ConfigurationRe
     /// <summary>Prints the result of a dry run.</summary>
     public void Plan(ConfigurationRecord planned)
     {
-        List<string> lines = [$"The change is possible: {Wording.Of(MemberCommands.Describe(planned))}."];
+        List<string> lines = [$"The change is possible: {MemberCommands.Describe(planned)}."];
         if (planned.Change is { Total: { } total } change)
         {
             var areNodes = planned.Configuration.Members.All(static one => NodeAccess.IsAddress(one.Address ?? ""));
@@ -104,8 +104,8 @@ internal sealed class ClusterReport(Printer printer) : IProgress<ConfigurationRe
         var home = cluster.Members.Where(member => member is { State: not MemberState.Leaves, Team: 0 }).ToList();
         var (votes, hasWeights) = (home.Sum(member => member.Weight), cluster.Members.Any(member => member.Weight > 1));
         var teams = cluster.Teams.ToDictionary(static team => team.Number);
-        string[] columns = hasWeights ? ["SLOT", "ADDRESS", "STATE", "WEIGHT"] : ["SLOT", "ADDRESS", "STATE"];
-        var table = new TextTable(teams.Count == 0 ? columns : [.. columns, "TEAM", "SHARE", "CHANGE"]);
+        string[] columns = hasWeights ? ["REPLICA", "ADDRESS", "STATE", "WEIGHT"] : ["REPLICA", "ADDRESS", "STATE"];
+        var table = new TextTable(teams.Count == 0 ? columns : [.. columns, "SHARD", "SHARE", "CHANGE"]);
         foreach (var member in cluster.Members)
         {
             string[] cells = [$"{member.Slot}", member.Address ?? "-", member.State.ToString().ToLowerInvariant()];
@@ -115,10 +115,10 @@ internal sealed class ClusterReport(Printer printer) : IProgress<ConfigurationRe
                 : cells);
         }
 
-        var lines = table.Lines().Prepend(Wording.Of(
+        var lines = table.Lines().Prepend(
             $"Cluster {cluster.ClusterId}, epoch {cluster.Epoch}; prepare needs {cluster.PrepareQuorum}, accept " +
-            $"{cluster.AcceptQuorum} of {votes} {(votes > home.Count ? "votes" : "slots")}" +
-            (teams.Count > 1 ? " in team 0" : "")));
+            $"{cluster.AcceptQuorum} of {votes} {(votes > home.Count ? "votes" : "replicas")}" +
+            (teams.Count > 1 ? " in shard 0" : ""));
         return cluster.Change is not { } change ? lines : lines.Append(
             $"A change is under way, begun by {change.By}: {Describe(change)}. Continue it with 'caspaxos cluster " +
             "resume', or take it back with 'caspaxos cluster abort'.");

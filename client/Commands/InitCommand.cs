@@ -15,7 +15,7 @@ internal static class InitCommand
     private const int WaitSecondsDefault = 60;
     private const int WaitSecondsMax = 86_400;
     private const string TooFew =
-        "It takes three slots to survive the loss of one. 'caspaxos cluster add' adds a slot.";
+        "It takes three replicas to survive the loss of one. 'caspaxos cluster add' adds a replica.";
 
     private static readonly Option<bool> Resume = new("--resume")
     {
@@ -73,7 +73,7 @@ internal static class InitCommand
             ClusterId = RestoreState.NewClusterId(),
         };
         var (made, warnings) = await MakeAsync(context, ReadSlots(context), init, WaitSecondsDefault, "");
-        context.Printer.Note(Wording.Of(string.Join('\n', Describe(made, warnings))));
+        context.Printer.Note(string.Join('\n', Describe(made, warnings)));
         WarnOfFewCopies(context, made);
     }
 
@@ -93,7 +93,7 @@ internal static class InitCommand
         var exitCode = context.Finish(
             ExitCodes.Applied,
             new { made.ClusterId, made.Epoch, made.PrepareQuorum, made.AcceptQuorum, made.Members, warnings },
-            Describe(made, warnings).Select(Wording.Of));
+            Describe(made, warnings));
         WarnOfFewCopies(context, made);
         return exitCode;
     }
@@ -175,11 +175,11 @@ internal static class InitCommand
 
     private static string[] Describe(Configuration made, IEnumerable<string> warnings) =>
     [
-        $"Cluster {made.ClusterId}, epoch {made.Epoch}: {made.Slots} slots, {made.PrepareQuorum} " +
+        $"Cluster {made.ClusterId}, epoch {made.Epoch}: {made.Slots} replicas, {made.PrepareQuorum} " +
         $"{(made.Halves[0].IsWeighted ? "votes " : "")}must promise, {made.AcceptQuorum} must " +
-        $"accept{(made.Map is null ? "" : " in team 0")}.",
-        .. made.Members.Select(static (member, slot) => $"Slot {slot}: {member.Address}")
-            .Select((line, slot) => made.Map is null ? line : $"{line}, team {made.TeamOf(slot).Holder.Team}"),
+        $"accept{(made.Map is null ? "" : " in shard 0")}.",
+        .. made.Members.Select(static (member, slot) => $"Replica {slot}: {member.Address}")
+            .Select((line, slot) => made.Map is null ? line : $"{line}, shard {made.TeamOf(slot).Holder.Team}"),
         .. warnings.Concat(DatabaseStores.FindCaveats(made)).Select(static warning => $"Warning: {warning}"),
     ];
 

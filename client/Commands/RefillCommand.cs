@@ -167,7 +167,7 @@ internal static class RefillCommand
             ? "The cluster has a quorum. Refill each other promoted replica with 'caspaxos cluster refill'."
             : "The cluster has no quorum yet. Confirm another promoted replica, or bring one back.";
         return context.Finish(
-            ExitCodes.Applied, new { slot, hasQuorum }, [Wording.Of($"Slot {slot} may serve again. {next}")]);
+            ExitCodes.Applied, new { slot, hasQuorum }, [$"Replica {slot} may serve again. {next}"]);
     }
 
     /// <summary>Adds the confirmation to the history, for whoever later looks for the cause of a loss.</summary>
@@ -177,7 +177,7 @@ internal static class RefillCommand
         {
             await using var service = await context.ConnectDirectAsync();
             await new MembershipChanges(service.Client, new()).Commands.RecordAsync(
-                static record => record, Job.Operator, $"promotion of slot {slot} confirmed", context.Token);
+                static record => record, Job.Operator, $"promotion of replica {slot} confirmed", context.Token);
         }
         catch (Exception failure) when (failure is CommandFailedException or RegisterException)
         {

@@ -103,12 +103,12 @@ internal static partial class StatusCommand
         var votes = status.Quorums is { IsWeighted: true } half
             ? $" votes, and they have {half.VotesOf(SlotSet.Of(status.Serving))}"
             : "";
-        printer.Line(Wording.Of(string.Create(
+        printer.Line(string.Create(
             CultureInfo.InvariantCulture,
             $"Cluster {status.ClusterId}, epoch {status.Epoch}; quorum: {(lacksQuorum ? "NO" : "yes")} " +
-            $"({status.Slots.Count(slot => slot.Serves)} of {status.Slots.Count} slots serve; prepare needs " +
+            $"({status.Slots.Count(slot => slot.Serves)} of {status.Slots.Count} replicas serve; prepare needs " +
             $"{status.PrepareQuorum}, accept {status.AcceptQuorum}{votes}" +
-            $"{(status.Teams is null ? "" : " in team 0")})")));
+            $"{(status.Teams is null ? "" : " in shard 0")})"));
         printer.Line(StopRule.Describe(status.StopObstacle)); // Scripts look for the same line whatever the stores are.
         TeamTable.Lines(status.Teams, status.Slots).ToList().ForEach(printer.Line);
         if (status.Silos.Count > 0)
@@ -138,13 +138,9 @@ internal static partial class StatusCommand
     }
 
     public static IEnumerable<string> DescribeProblems(IEnumerable<SlotStatusInfo> slots) =>
-        from slot in Redact(slots)
-        where !slot.Serves
-        select Console.IsOutputRedirected
-            ? $"Slot {slot.Slot} does not serve: {slot.Problem}"
-            : DescribeForPeople(slot);
+        Redact(slots).Where(static slot => !slot.Serves).Select(DescribeProblem);
 
-    public static string DescribeForPeople(SlotStatusInfo slot) =>
+    public static string DescribeProblem(SlotStatusInfo slot) =>
         slot.Problem!.Contains(" does not serve: ", StringComparison.Ordinal) // A node's store says that itself.
             ? slot.Problem
             : $"Replica {slot.Slot} does not serve: {LeadingName().Replace(slot.Problem, "")}";
@@ -158,7 +154,7 @@ internal static partial class StatusCommand
 
     public static TextTable SiloTable(IEnumerable<SiloStatusInfo> silos)
     {
-        var table = new TextTable("SILO", "NAME", "STATE", "SLOT", "VERSION");
+        var table = new TextTable("SILO", "NAME", "STATE", "REPLICA", "VERSION");
         foreach (var silo in silos)
         {
             table.Add(silo.Address ?? "-", silo.Name ?? "-", silo.State, Text(silo.Slot), silo.Version ?? "-");
@@ -172,8 +168,8 @@ internal static partial class StatusCommand
     {
         var withSilos = status.Silos.Count > 0;
         var nowhere = status.Silos.Any(silo => silo.Address is null) ? "-" : "nowhere";
-        string[] own = ["SLOT", "SERVES", "EPOCH", "FLOOR", "VERSION FLOOR", "ROWS (ABOUT)"];
-        var stripe = Console.IsOutputRedirected ? "SHARD" : "STRIPE";
+        string[] own = ["REPLICA", "SERVES", "EPOCH", "FLOOR", "VERSION FLOOR", "ROWS (ABOUT)"];
+        var stripe = Console.IsOutputRedirected ? "SHARD" : "STRIPE"; // The glossary promises scripts this name.
         var table = new TextTable(withSilos ? [.. own, stripe, "ACCEPTOR ON", "REACHABLE", "AT HOME"] : own);
         foreach (var slot in status.Slots)
         {
@@ -206,8 +202,8 @@ internal static partial class StatusCommand
     private static TextTable StoreTable(IEnumerable<SlotStatusInfo> slots)
     {
         var table = new TextTable(
-            "SLOT", "FILE (MiB)", "LOG (MiB)", "FREE DISK (MiB)", "LAST SYNC (ms)", "MEMORY (MiB)", "FREE MEMORY (MiB)",
-            "CERTIFICATE (days)", "WHOLE AS OF", "LACKS (ABOUT)");
+            "REPLICA", "FILE (MiB)", "LOG (MiB)", "FREE DISK (MiB)", "LAST SYNC (ms)", "MEMORY (MiB)",
+            "FREE MEMORY (MiB)", "CERTIFICATE (days)", "WHOLE AS OF", "LACKS (ABOUT)");
         foreach (var slot in slots)
         {
             if (slot.Store is { } store)
@@ -268,7 +264,7 @@ internal static partial class StatusCommand
 
     private static string Text(long? number) => number?.ToString(CultureInfo.InvariantCulture) ?? "-";
 
-    /// <summary>The replica's number at the start of a problem. Silos of earlier releases say "slot".</summary>
-    [GeneratedRegex("^([Rr]eplica|[Ss]lot) [0-9]+(, |: | at | in )")]
+    /// <summary>The replica's number at the start of a problem.</summary>
+    [GeneratedRegex("^[Rr]eplica [0-9]+(, |: | at | in )")]
     private static partial Regex LeadingName();
 }

@@ -56,6 +56,6 @@ internal static class PurgeCommand
         return context.Finish(
             remains.Count > 0 ? ExitCodes.Problems : ExitCodes.Applied,
             new { purged = remains.Count == 0, remains },
-            [.. remains.Select(static text => $"REMAINS: {ShellText.Escape(Wording.Of(text))}"), Conclude(remains)]);
+            [.. remains.Select(static text => $"REMAINS: {ShellText.Escape(text)}"), Conclude(remains)]);
     }
 }

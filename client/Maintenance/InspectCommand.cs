@@ -27,7 +27,7 @@ internal static class InspectCommand
 
     private static IEnumerable<string> Describe(Inspection found)
     {
-        var table = new TextTable("SLOT", "STATE", "VERSION", "VALUE", "RECORD", "ACCEPTED", "PROMISED");
+        var table = new TextTable("REPLICA", "STATE", "VERSION", "VALUE", "RECORD", "ACCEPTED", "PROMISED");
         foreach (var copy in found.Copies)
         {
             table.Add(
@@ -44,11 +44,11 @@ internal static class InspectCommand
         [
             found.Chosen is null
                 ? "No quorum agrees. A change may be in flight."
-                : $"Chosen: {found.Chosen}. {(found.AllAgree ? "All" : "Not all")} {Wording.Of("slots")} agree.",
+                : $"Chosen: {found.Chosen}. {(found.AllAgree ? "All" : "Not all")} replicas agree.",
             .. table.Lines(),
             .. found.Fence is null ? [] : new[] { $"Fence: {found.Fence}" },
             .. found.Lock.Select(LockCommand.Describe),
-            .. found.Silent.Select(static slot => Wording.Of($"Slot {slot} did not answer.")),
+            .. found.Silent.Select(static slot => $"Replica {slot} did not answer."),
             .. found.Copies.Select(static copy => copy.State).Except([CopyState.Current]).Select(VerifyCommand.Explain),
             .. found.Operations.Take(OperationsMax).Select(static one => $"Version {one.Version}: operation {one.Id}"),
             .. found.Finalized.TakeLast(OperationsMax).Select(static one =>

@@ -38,7 +38,8 @@ internal static class ShowCommand
     private static TextTable SlotTable(ServiceStatus status, VerificationReport? report, Configuration configuration)
     {
         var table = new TextTable(
-            "SLOT", "SERVES", "EPOCH", "VERSION FLOOR", "ROWS", "BEHIND", "UNREPAIRED", "RECORDS", "FILE", "VERSION");
+            "REPLICA", "SERVES", "EPOCH", "VERSION FLOOR", "ROWS", "BEHIND", "UNREPAIRED", "RECORDS", "FILE",
+            "VERSION");
         foreach (var slot in status.Slots)
         {
             var found = report?.Slots.Find(one => one.Complete && configuration.FindSlot(one.Incarnation) == slot.Slot);

@@ -27,23 +27,23 @@ internal static class VerifyCommand
         Job.Prefix, Job.After, Job.Rate, Repair, DryRun);
 
     /// <summary>Says what a state means, and what to do.</summary>
-    public static string Explain(CopyState state) => $"{Job.NameOf(state)}: " + Wording.Of(state switch
+    public static string Explain(CopyState state) => $"{Job.NameOf(state)}: " + state switch
     {
-        CopyState.Missing => "the slot was away, or its row was deleted. 'verify --repair' copies the value.",
-        CopyState.Behind => "the slot was away, or an old row was put back. 'verify --repair' copies the value.",
+        CopyState.Missing => "the replica was away, or its row was deleted. 'verify --repair' copies the value.",
+        CopyState.Behind => "the replica was away, or an old row was put back. 'verify --repair' copies the value.",
         CopyState.Damaged =>
             "the value fails its checksum. 'verify --repair' replaces it if a quorum is intact. Check the machine.",
-        CopyState.Lost => "the row has lost its promise, and cannot be repaired. Replace the slot.",
+        CopyState.Lost => "the row has lost its promise, and cannot be repaired. Replace the replica.",
         CopyState.Contradictory =>
-            "another slot has another value for this ballot. 'verify --repair' keeps the value of a quorum, if there " +
-            "is one. Look for a machine whose memory was reset to a snapshot.",
+            "another replica has another value for this ballot. 'verify --repair' keeps the value of a quorum, if " +
+            "there is one. Look for a machine whose memory was reset to a snapshot.",
         CopyState.Orphan =>
-            "most slots have no such register. Write it or delete it. Otherwise the next read or sweep decides " +
+            "most replicas have no such register. Write it or delete it. Otherwise the next read or sweep decides " +
             "whether it exists.",
         CopyState.Unreadable => "a newer version has written the value. Upgrade this program.",
         CopyState.Incomplete => "a part of this large value is lost. Import it from a backup, or delete it.",
-        _ => "no slot has a newer value.",
-    });
+        _ => "no replica has a newer value.",
+    };
 
     private static async Task<int> RunAsync(CommandContext context)
     {
@@ -64,7 +64,7 @@ internal static class VerifyCommand
                 {
                     shown.Add(finding);
                     context.Printer.Detail(
-                        $"{Job.NameOf(finding.State)}\t{Wording.Of("slot")} {finding.Slot}\t" +
+                        $"{Job.NameOf(finding.State)}\treplica {finding.Slot}\t" +
                         ShellText.Escape(finding.Key) + (finding.Repaired ? "\trepaired" : ""));
                 }
             }
@@ -83,7 +83,7 @@ internal static class VerifyCommand
 
     private static IEnumerable<string> Describe(VerificationReport report, int shown)
     {
-        var table = new TextTable("SLOT", "ANSWERED", "ROWS", "REPAIRED", "FOUND");
+        var table = new TextTable("REPLICA", "ANSWERED", "ROWS", "REPAIRED", "FOUND");
         foreach (var slot in report.Slots)
         {
             var found = slot.Found.Select(static one => $"{one.Value:N0} {Job.NameOf(one.Key)}").DefaultIfEmpty("-");
@@ -101,7 +101,7 @@ internal static class VerifyCommand
             $"Registers: {report.Registers:N0}. Tombstones: {report.Deleted:N0}. Keys with only a promise: " +
             $"{report.PromisesOnly:N0}.",
             report.Unrepaired > 0 ? $"Copies that need attention: {report.Unrepaired:N0}."
-            : !report.Complete ? Wording.Of("Not all slots have answered. 'caspaxos status' shows why.")
+            : !report.Complete ? "Not all replicas have answered. 'caspaxos status' shows why."
             : report.Ended is null ? "The copies so far are current."
             : report.BeganAfter is { } key ? $"The copies after '{key}' are current. Earlier ones were not read."
             : "All copies are current.",

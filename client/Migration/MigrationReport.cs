@@ -23,8 +23,8 @@ internal static class MigrationReport
         List<string> problems =
         [
             .. results.Where(static result => result.Damaged > 0).Select(static result =>
-                $"{result.Address} has rows that hold no record: {result.Damaged:N0}. The other slots outvote them. " +
-                "After the migration, run 'caspaxos verify --repair'."),
+                $"{result.Address} has rows that hold no record: {result.Damaged:N0}. The other replicas outvote " +
+                "them. After the migration, run 'caspaxos verify --repair'."),
             .. migrator?.Problems ?? [],
         ];
         foreach (var warning in warnings)
@@ -37,7 +37,7 @@ internal static class MigrationReport
             problems.Count == 0 ? ExitCodes.Applied : ExitCodes.Problems,
             new { dryRun = isDryRun, databases = results, reminders, warnings, problems },
             [
-                .. results.Select(Describe).Concat(problems).Select(Wording.Of),
+                .. results.Select(Describe).Concat(problems),
                 migrator is null ? "There is nothing to migrate."
                     : isDryRun ? "Nothing was changed."
                     : $"The migration is complete. Reminders moved: {reminders:N0}. Start the silos of this version.",
@@ -50,7 +50,7 @@ internal static class MigrationReport
             $"format 1. Rows to convert: {result.Rows:N0}. Grains with reminders: {result.GrainsWithReminders:N0}.",
         "migrated" => $"migrated. Rows converted: {result.Rows:N0}.",
         "current" => "has the current format.",
-        _ => "is a grain storage. Silos of this version convert its slot themselves.",
+        _ => "is a grain storage. Silos of this version convert its replica themselves.",
     };
 
     private sealed record Result(string Address, string State, long Rows, long Damaged, long GrainsWithReminders);

@@ -199,7 +199,7 @@ internal sealed class Migrator(CommandContext context, IReadOnlyList<MigratedDat
                 await changes.Commands.RecordAsync(
                     record => new ConfigurationRecord(record.Configuration.Readdress(slot, database.Address)),
                     Job.Operator,
-                    $"slot {slot} migrated at {database.Address}",
+                    $"replica {slot} migrated at {database.Address}",
                     Stop);
             }
         }

@@ -48,7 +48,7 @@ internal static class JobTable
 
     /// <summary>A caller without the right Admin can tell silos apart only by their slots.</summary>
     private static string NameOf(SiloStatusInfo silo) =>
-        silo.Name ?? (silo.Slot is { } slot ? Wording.Of($"slot {slot}") : "-");
+        silo.Name ?? (silo.Slot is { } slot ? $"replica {slot}" : "-");
 
     private static string ErrorOf(JobStatusInfo job) => job.LastError?.ReplaceLineEndings(" ") ?? "-";
 

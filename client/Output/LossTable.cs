@@ -11,7 +11,7 @@ internal static class LossTable
         foreach (var loss in losses.OfSlots.Concat(losses.OfZones))
         {
             table.Add(
-                loss.Zone is null ? Wording.Of($"slot {loss.Slots[0]}") : "the zone",
+                loss.Zone is null ? $"replica {loss.Slots[0]}" : "the zone",
                 loss.Zone ?? losses.ZoneOf(loss.Slots[0]) ?? "-",
                 $"{loss.Votes}",
                 loss.IsSurvived ? "yes" : "NO",
@@ -19,9 +19,9 @@ internal static class LossTable
         }
 
         var margin = half.MarginOf(half.Slots);
-        return table.Lines().Prepend(Wording.Of(
+        return table.Lines().Prepend(
             $"With the weights {WeightText.Of(half)}, operations need {half.ReadQuorum} of {half.Votes} votes." +
-            (margin == 0 ? "" : margin == 1 ? " Any one slot may fail." : $" Any {margin} slots may fail.")));
+            (margin == 0 ? "" : margin == 1 ? " Any one replica may fail." : $" Any {margin} replicas may fail."));
     }
 
     public static object ToDocument(Losses losses) => new

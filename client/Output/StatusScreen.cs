@@ -24,7 +24,7 @@ internal static class StatusScreen
         [
             $"{verdict}: {serving} of {all} replicas serve.{(lacksQuorum ? "" : " Reads and writes work.")}",
             StopRule.Describe(status.StopObstacle, hasNodes ? "node" : "replica"),
-            .. Paragraph([.. down.Select(StatusCommand.DescribeForPeople), .. others]),
+            .. Paragraph([.. down.Select(StatusCommand.DescribeProblem), .. others]),
             .. Paragraph(Advise(down, lacksQuorum)),
             .. TeamTable.Lines(status.Teams, status.Slots),
             .. Paragraph([.. ReplicaTable(status, hasNodes).Lines()]),

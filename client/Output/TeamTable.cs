@@ -12,7 +12,7 @@ internal static class TeamTable
     {
         var serving = slots?.Where(static slot => slot.Serves).Select(static slot => slot.Slot);
         var zoned = (slots ?? []).Where(static slot => slot.Store?.Zone is not null).ToList();
-        string[] columns = ["TEAM", "SLOTS", "PARTITIONS", "SHARE", "CHANGE"];
+        string[] columns = ["SHARD", "REPLICAS", "PARTITIONS", "SHARE", "CHANGE"];
         columns = zoned.Count == 0 ? columns : [.. columns, "ZONES"];
         var table = new TextTable(serving is null ? columns : [.. columns, "QUORUM"]);
         foreach (var team in teams ?? [])

@@ -5,7 +5,7 @@ namespace CasPaxos.Client;
 /// <summary>A table with aligned columns.</summary>
 internal sealed class TextTable(params string[] header)
 {
-    private readonly List<string[]> _rows = [Array.ConvertAll(header, Wording.OfHeading)];
+    private readonly List<string[]> _rows = [header];
 
     public void Add(params string[] row) => _rows.Add(row);
 

@@ -28,7 +28,7 @@ internal static class AgreementChecks
             from problem in (string?[])
             [
                 silo.Health == "active" ? null : $"Its state is '{silo.Health}'.",
-                ClusterFacts.Join(", ", lost) is { } slots ? $"It cannot use these slots: {slots}." : null,
+                ClusterFacts.Join(", ", lost) is { } slots ? $"It cannot use these replicas: {slots}." : null,
                 ClusterFacts.Join(", ", failing) is { } names ? $"These fail, or have failed keys: {names}." : null,
             ]
             where problem is not null
@@ -43,7 +43,7 @@ internal static class AgreementChecks
         {
             return facts.Overview is null
                 ? new(Verdict.Skipped, "No silo was asked.") { Note = note }
-                : new(Verdict.Pass, "Every silo is active, and can use every slot.") { Note = note };
+                : new(Verdict.Pass, "Every silo is active, and can use every replica.") { Note = note };
         }
 
         return facts.FindSilos(static setup => setup.Degradations is null) is { } slow

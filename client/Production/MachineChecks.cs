@@ -13,26 +13,26 @@ internal static class MachineChecks
     {
         Note = ClusterFacts.Join(" ", facts.Status.Slots.Where(static slot => slot.Caveat is not null)
             .GroupBy(static slot => slot.Caveat, static slot => slot.Slot)
-            .Select(static same => $"Slot {string.Join(", ", same)}: {same.Key}")),
+            .Select(static same => $"Replica {string.Join(", ", same)}: {same.Key}")),
     };
 
     private static Finding Quorum(ServiceStatus status)
     {
         var problems = StatusCommand.DescribeProblems(status.Slots).Concat(status.Slots
             .Where(static slot => slot is { Serves: true, Store.Warning: not null })
-            .Select(static slot => $"Slot {slot.Slot}: {slot.Store!.Warning}"));
+            .Select(static slot => $"Replica {slot.Slot}: {slot.Store!.Warning}"));
         if (ClusterFacts.Join(" ", problems) is { } problem)
         {
-            return Finding.Fail(problem, "Bring these slots back or replace them, as docs/operations.md describes.");
+            return Finding.Fail(problem, "Bring these replicas back or replace them, as docs/operations.md describes.");
         }
 
         return status.MayStop
-            ? Finding.Pass($"All {status.Slots.Count} slots serve, and any one of them may stop.")
+            ? Finding.Pass($"All {status.Slots.Count} replicas serve, and any one of them may stop.")
             : Finding.Fail(
                 StopRule.Describe(status.StopObstacle),
                 status.IsChanging
                     ? "Repeat the check when 'caspaxos cluster show' shows no change."
-                    : "Add slots with 'caspaxos cluster add', until a quorum needs no single one of them.");
+                    : "Add replicas with 'caspaxos cluster add', until a quorum needs no single one of them.");
     }
 
     public static Finding Zones(ClusterFacts facts)
@@ -53,7 +53,7 @@ internal static class MachineChecks
         {
             return Finding.Fail(
                 $"The loss of the zone {names} would stop registers.",
-                "Start spares in further zones. Self-healing then moves slots there, as does " +
+                "Start spares in further zones. Self-healing then moves replicas there, as does " +
                 "'caspaxos cluster replace'.");
         }
 
@@ -66,7 +66,7 @@ internal static class MachineChecks
             : null;
         return FindUnseen(status, "zones") ?? (zones.Contains(null)
             ? Finding.Unknown(
-                $"These slots name no zone: {string.Join(", ", zones[null])}.",
+                $"These replicas name no zone: {string.Join(", ", zones[null])}.",
                 "Set CasPaxos:Cluster:Zone on each node.")
             : Finding.Pass($"The cluster survives the loss of any one of its {zones.Count} zones.")
                 with { Note = note });
@@ -76,7 +76,7 @@ internal static class MachineChecks
     {
         if (facts.Status.Slots.All(static slot => slot is { Serves: true, Store: null }))
         {
-            return new(Verdict.Skipped, "The slots are in databases, which no spare can replace.");
+            return new(Verdict.Skipped, "The replicas are in databases, which no spare can replace.");
         }
 
         if (facts.Overview is { Heals: false, Healing: { } healing })
@@ -102,7 +102,7 @@ internal static class MachineChecks
     {
         var slots = facts.Status.Slots;
         var tight = slots.Where(static slot => slot.Store is { } store && store.FreeBytes < NeedOf(store))
-            .Select(static slot => $"Slot {slot.Slot} has {NodeTable.Mebibytes(slot.Store!.FreeBytes)} MiB free, " +
+            .Select(static slot => $"Replica {slot.Slot} has {NodeTable.Mebibytes(slot.Store!.FreeBytes)} MiB free, " +
                 $"and should have {NodeTable.Mebibytes(NeedOf(slot.Store))}.");
         if (ClusterFacts.Join(" ", tight) is { } problem)
         {
@@ -136,7 +136,7 @@ internal static class MachineChecks
         ClusterFacts.Join(", ", status.Slots.Where(static one => one.Store is null).Select(static one => one.Slot))
             is { } slots
             ? Finding.Unknown(
-                $"These slots are databases, or do not answer: {slots}.",
+                $"These replicas are databases, or do not answer: {slots}.",
                 $"Check their {check} yourself, and add --skip {check}.")
             : null;
 }

@@ -48,15 +48,15 @@ internal static class ProductionCommand
         {
             var result = $"{check.Result}";
             result = check.Remedy is null ? result.ToLowerInvariant() : result.ToUpperInvariant();
-            table.Add(check.Name, result, Wording.Of(check.Detail));
+            table.Add(check.Name, result, check.Detail);
             if (check.Remedy is not null)
             {
-                table.Add("", "", $"Remedy: {Wording.Of(check.Remedy)}");
+                table.Add("", "", $"Remedy: {check.Remedy}");
             }
 
             if (check.Note is not null)
             {
-                table.Add("", "", $"Note: {Wording.Of(check.Note)}");
+                table.Add("", "", $"Note: {check.Note}");
             }
         }
 

@@ -29,7 +29,7 @@ internal static class SetupChecks
         }
 
         var plain = slots.Where(static slot => HasScheme(slot.Address, "http"))
-            .Select(static slot => $"slot {slot.Slot}").Concat(facts.UsesTls ? [] : ["the gateway"]);
+            .Select(static slot => $"replica {slot.Slot}").Concat(facts.UsesTls ? [] : ["the gateway"]);
         if (ClusterFacts.Join(", ", plain) is { } ports)
         {
             return Finding.Fail(

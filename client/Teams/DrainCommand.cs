@@ -51,13 +51,13 @@ internal static class DrainCommand
                 return context.Finish(
                     ExitCodes.Applied,
                     new { draining, leaving },
-                    [.. lines.Select(Wording.Of), "Nothing was changed."]);
+                    [.. lines, "Nothing was changed."]);
             }
 
             await plan.RunAsync((members, conclusion) =>
             {
                 report.Members(members);
-                context.Printer.Note(Wording.Of(conclusion));
+                context.Printer.Note(conclusion);
             });
             return ExitCodes.Applied;
         });

@@ -53,8 +53,7 @@ internal static class GrowCommand
         var report = new ClusterReport(context.Printer);
         try
         {
-            void Note(string text) => context.Printer.Note(Wording.Of(text));
-            return await work(new(service.Admin, request, Note, report.Report, context.Token), report);
+            return await work(new(service.Admin, request, context.Printer.Note, report.Report, context.Token), report);
         }
         catch (OperationCanceledException) when (context.Token.IsCancellationRequested && !context.Get(DryRun))
         {
@@ -71,7 +70,7 @@ internal static class GrowCommand
             return context.Finish(
                 ExitCodes.Applied,
                 new { plan.Members, plan.Wanted, teams, obstacle = (plan.First as HealingStep.Warn)?.Why },
-                [.. plan.Describe().Select(Wording.Of), "Nothing was changed."]);
+                [.. plan.Describe(), "Nothing was changed."]);
         }
 
         report.Members(await plan.RunAsync());

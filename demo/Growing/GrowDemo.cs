@@ -61,7 +61,7 @@ internal sealed class GrowDemo(ShopSilos silos, Warehouse warehouse)
         if (status.Slots.Count != 3 * teams || status.Teams?.Count != teams
             || status.Teams.Any(team => team.Partitions < ClusterTeam.PartitionCount / teams || team.HasLeftovers))
         {
-            throw new InvalidOperationException($"The cluster is not at rest with {teams} equal teams of three.");
+            throw new InvalidOperationException($"The cluster is not at rest with {teams} equal shards of three.");
         }
     }
 

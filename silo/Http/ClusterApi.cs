@@ -77,7 +77,7 @@ internal sealed class ClusterApi(IRegisterCluster cluster, HttpAccess access, Au
         var request = await ReadAsync<AddressRequest>(context);
         await RecordAsync(
             context,
-            $"slot {slot} {request}",
+            $"replica {slot} {request}",
             stop => cluster.ReaddressAsync(slot, request.Address, NameOf(context), stop));
     }
 

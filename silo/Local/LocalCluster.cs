@@ -88,9 +88,8 @@ internal sealed class LocalCluster : IAsyncDisposable
         Environment.NewLine,
         [
             .. _silos.Select((silo, slot) =>
-                $"{(Console.IsOutputRedirected ? "Slot" : "Replica")} {slot}: HTTP {silo.HttpUrl}  " +
-                $"gateway 127.0.0.1:{_gateways[slot]}  {_stores.Describe(slot)}  " +
-                $"process {silo.Id}"),
+                $"Replica {slot}: HTTP {silo.HttpUrl}  gateway 127.0.0.1:{_gateways[slot]}  " +
+                $"{_stores.Describe(slot)}  process {silo.Id}"),
             $"Orleans cluster id and service id: {ClusterId}. Data and logs: {_folder}" +
                 (_isKept ? ", kept." : ", removed at the end."),
             _announcement?.Text ?? "",

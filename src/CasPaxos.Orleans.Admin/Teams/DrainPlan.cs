@@ -27,11 +27,11 @@ internal sealed class DrainPlan(GrowthRun run, DrainRequest request)
             [
                 .. ending,
                 .. draining.Select(static node => $"{node} would be drained."),
-                .. leaving.Select(static team => $"Team {team} would give its share away, and be dissolved."),
+                .. leaving.Select(static team => $"Shard {team} would give its share away, and be dissolved."),
                 .. freed.Except(draining)
                     .Select(static node => $"{node} would become a spare, and may replace a drained member."),
                 .. view.Members.Where(static member => !member.Serves)
-                    .Select(static member => $"Slot {member.Slot} does not serve, so the drain may wait."),
+                    .Select(static member => $"Replica {member.Slot} does not serve, so the drain may wait."),
             ]);
     }
 
@@ -44,7 +44,7 @@ internal sealed class DrainPlan(GrowthRun run, DrainRequest request)
         report(
             await run.RunAsync((now, record) => Plan(now, record.ToWishes(), draining, run.MayShareMachine)),
             Cancels ? "No node is drained."
-            : draining.Count == 0 ? "The team is dissolved already."
+            : draining.Count == 0 ? "The shard is dissolved already."
             : $"These nodes may be removed: {string.Join(", ", draining)}");
         await run.RecordAsync(request.Close);
         return draining;

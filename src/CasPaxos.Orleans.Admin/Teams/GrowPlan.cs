@@ -47,7 +47,7 @@ internal sealed class GrowPlan(GrowthRun run, int members, int wanted)
     public IEnumerable<string> Describe() =>
     [
         $"The cluster has {members} members, and would have {wanted}.",
-        .. ((First as HealingStep.Form)?.Teams ?? []).Select(static team => $"New team: {string.Join(", ", team)}"),
+        .. ((First as HealingStep.Form)?.Teams ?? []).Select(static team => $"New shard: {string.Join(", ", team)}"),
         .. First is HealingStep.Warn ? [$"It would wait: {First.Why}"] : Array.Empty<string>(),
     ];
 

@@ -231,7 +231,7 @@ internal sealed class GrowthRun(
 
         if (epoch != _progress.Epoch && !isFirst && record.Change is null)
         {
-            var shares = TeamStatusInfo.Of(record.Configuration)?.Select(team => $"team {team.Number} {team.Share}");
+            var shares = TeamStatusInfo.Of(record.Configuration)?.Select(team => $"shard {team.Number} {team.Share}");
             note(
                 $"Epoch {epoch}: {record.History[^1].What}. Shares: {string.Join(", ", shares ?? ["100 %"])}.");
         }

@@ -2,7 +2,6 @@ using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Overviews;
 using CasPaxos.Orleans.Service;
-using CasPaxos.Registers;
 using CasPaxos.Registers.Membership;
 using Microsoft.AspNetCore.Http;
 using static System.FormattableString;
@@ -152,8 +151,8 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
             "Changes of the members",
             ["Time", "By", "What", "Why"],
             events.Select(static object?[] (one) =>
-                [$"{one.At:u}", one.By, ManualWords.Of(one.What), ManualWords.Of(one.Reason ?? "")])))}
-        <p class="hint">{ManualWords.Of(cluster.Healing ?? "")}</p></div>
+                [$"{one.At:u}", one.By, one.What, one.Reason ?? ""])))}
+        <p class="hint">{cluster.Healing ?? ""}</p></div>
         """);
 
     private static Html? Progress(Visit visit, Overview cluster) => cluster.Change is not { } change ? null : H($"""

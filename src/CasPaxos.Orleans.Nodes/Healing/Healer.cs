@@ -130,7 +130,7 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>
                 break;
             case HealingStep.TakeBack:
                 await Changes.Commands.GiveUpAsync(view.Record.Change!.Id, step.Why, stop);
-                LogTakenBack(ManualWords.Of(step.Why));
+                LogTakenBack(step.Why);
                 break;
             case HealingStep.Warn when isLasting:
                 Warn(step.Why);
@@ -157,8 +157,7 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>
                 Rate = rate,
             };
             var what = (await commands.TakeAsync(step, view, stop)).History[^1].What;
-            (what, var why) = (ManualWords.Of(what), ManualWords.Of(step.Why));
-            LogGrows(what, why);
+            LogGrows(what, step.Why);
             _due = TimeSpan.Zero;
             await _members.ResumeAsync(stop);
         }
@@ -183,7 +182,7 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>
         try
         {
             await _members.BeginAsync(change, stop);
-            LogReplaces(step.Slot, step.Address, ManualWords.Of(step.Why));
+            LogReplaces(step.Slot, step.Address, step.Why);
         }
         catch (MemberRefusedException refused)
         {
@@ -226,7 +225,7 @@ internal sealed partial class Healer : ILifecycleParticipant<ISiloLifecycle>
     {
         if (_reasons.IsDue(reason))
         {
-            LogCannot(failure: null, ManualWords.Of(reason));
+            LogCannot(failure: null, reason);
         }
     }
 

@@ -129,7 +129,7 @@ internal sealed partial class NodeRole(
             if (!(healing.IsActive(now) || current.Map is not null)
                 || !FormerStores.MaySetAside(identity.Incarnation, adopted, current))
             {
-                Warn($"Its store has left the cluster. {ManualWords.Of(healing.Describe(now))}");
+                Warn($"Its store has left the cluster. {healing.Describe(now)}");
                 return;
             }
 

@@ -102,7 +102,7 @@ internal sealed record HealingRecord
     public string Describe(DateTimeOffset now) =>
         On != true ? "Self-healing is off."
         : PausedUntil > now ? $"Self-healing is paused until {PausedUntil:u}."
-        : Grows ? "Self-healing is on, and spares form new teams."
+        : Grows ? "Self-healing is on, and spares form new shards."
         : "Self-healing is on.";
 
     public Wishes ToWishes() => new(Grows, Draining, SparesKept) { Leaving = Leaving };

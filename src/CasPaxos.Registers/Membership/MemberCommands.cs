@@ -139,7 +139,7 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
         return await RecordAsync(
             record => new(record.Configuration.Readdress(slot, address)),
             by,
-            $"slot {slot} moved to {address}",
+            $"replica {slot} moved to {address}",
             cancellationToken);
     }
 
@@ -178,19 +178,25 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
         changes.WriteAsync(record => Note(record, next(record), by, what, reason), cancellation);
 
     /// <summary>Says what the change under way does.</summary>
-    public static string Describe(ConfigurationRecord record)
+    public static string Describe(ConfigurationRecord record) =>
+        Describe(record, static (slot, address) => $"replica {slot} ({address})");
+
+    /// <summary>Returns the sentence with which the history records the beginning of the change under way.</summary>
+    public static string Begun(ConfigurationRecord record) =>
+        RestoreState.Begun(Describe(record, RestoreState.NameSlot));
+
+    private static string Describe(ConfigurationRecord record, Func<int, string?, string> name)
     {
         if (record.Configuration is { IsHandingOver: true, Map: { } map })
         {
             var moving = map.Holders.Where(static holder => holder.IsMoving).ToList();
-            return $"{moving.Count} partitions move from team {ListOf(moving.Select(static one => one.Team))} " +
-                $"to team {ListOf(moving.Select(static one => one.Taker))}";
+            return $"{moving.Count} partitions move from shard {ListOf(moving.Select(static one => one.Team))} " +
+                $"to shard {ListOf(moving.Select(static one => one.Taker))}";
         }
 
         var (cluster, team) = (ClusterMembers.Of(record), record.Configuration.Changing);
         return string.Join(", ", cluster.Members.Where(member => member.State != MemberState.Member)
-            .Select(member =>
-                $"{RestoreState.NameSlot(member.Slot, member.Address)} {member.State.ToString().ToLowerInvariant()}")
+            .Select(member => $"{name(member.Slot, member.Address)} {member.State.ToString().ToLowerInvariant()}")
             .Concat(team.ListWeights() is not null ? [$"weights {WeightText.Of(team.Halves[^1])}"] : [])
             .Append($"prepare needs {team.PrepareQuorum}, accept {team.AcceptQuorum}"));
 
@@ -303,7 +309,7 @@ internal sealed class MemberCommands(MembershipChanges changes, RegisterClient r
             record =>
             {
                 CheckEpoch(record, planned.Configuration.Epoch - 1); // The checks were made for these members.
-                return Note(record, planned, change.By, RestoreState.Begun(Describe(planned)), change.Reason);
+                return Note(record, planned, change.By, Begun(planned), change.Reason);
             },
             cancellationToken);
     }

@@ -3,7 +3,6 @@ using CasPaxos.Partitions;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Copies;
-using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Membership;
 using CasPaxos.Registers.Slots;
 
@@ -40,10 +39,10 @@ internal sealed class TeamCommands(RegisterClient registers, Func<string, NewMem
             HealingStep.Mark { Leaving: var teams } => await WriteAsync(
                 now,
                 new(now.MarkLeaving(teams)),
-                teams.Count == 0 ? "no team is drained" : $"team {string.Join(", ", teams)} is drained",
+                teams.Count == 0 ? "no shard is drained" : $"shard {string.Join(", ", teams)} is drained",
                 stop),
             HealingStep.Dissolve { Teams: var teams } => await WriteAsync(
-                now, new(now.Dissolve(teams)), $"team {string.Join(", ", teams)} dissolved", stop),
+                now, new(now.Dissolve(teams)), $"shard {string.Join(", ", teams)} dissolved", stop),
             _ => throw new ArgumentException($"{step} does not concern shards.", nameof(step)),
         };
     }
@@ -58,7 +57,7 @@ internal sealed class TeamCommands(RegisterClient registers, Func<string, NewMem
             var next = now.AddTeams(teams);
             var added =
                 next.Teams.Select(static team => team.Holder.Team).Except(now.Teams.Select(one => one.Holder.Team));
-            return await WriteAsync(now, new(next), $"team {string.Join(", ", added)} formed", stop);
+            return await WriteAsync(now, new(next), $"shard {string.Join(", ", added)} formed", stop);
         }
         catch (Exception failure) when (failure is ClusterException or AcceptorUnavailableException)
         {
@@ -98,7 +97,7 @@ internal sealed class TeamCommands(RegisterClient registers, Func<string, NewMem
         var next = new ConfigurationRecord(
             now.BeginHandOver(step.Takers),
             new ChangeProgress(Surroundings.NewGuid(), by) { RegistersPerSecond = Rate });
-        return WriteAsync(now, next, RestoreState.Begun(MemberCommands.Describe(next)), stop);
+        return WriteAsync(now, next, MemberCommands.Begun(next), stop);
     }
 
     private async Task<ConfigurationRecord> CleanAsync(Configuration now, CancellationToken stop)
@@ -110,7 +109,7 @@ internal sealed class TeamCommands(RegisterClient registers, Func<string, NewMem
             ? await _changes.Commands.RecordAsync(
                 record => new(cleaning.Finish(record.Configuration)),
                 by,
-                $"team {string.Join(", ", clean)} dropped its leftovers",
+                $"shard {string.Join(", ", clean)} dropped its leftovers",
                 stop)
             : throw new MemberRefusedException($"Leftovers could not be dropped. {problem}", mayPass: true);
     }

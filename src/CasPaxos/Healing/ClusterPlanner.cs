@@ -131,7 +131,7 @@ internal sealed class ClusterPlanner(TimeSpan replaceAfter, bool mayShareMachine
             return null;
         }
 
-        var why = $"{healing.Why} But a change of team {team.Holder.Team} is under way{obstacle}.";
+        var why = $"{healing.Why} But a change of shard {team.Holder.Team} is under way{obstacle}.";
         return isOwn && ReplacesSilent(view, healing)
             ? new HealingStep.TakeBack(why)
             : new HealingStep.Warn($"{why} 'caspaxos cluster abort' takes it back.");
@@ -153,7 +153,7 @@ internal sealed class ClusterPlanner(TimeSpan replaceAfter, bool mayShareMachine
         return healing is HealingStep.Replace { Slot: var slot } && !serving.Contains(slot)
             ? new HealingStep.TakeBack($"{healing.Why} Its replacement comes before the hand-over.")
             : now - _stalled?.Since >= (hasLostTaker ? _settle / 5 : replaceAfter)
-                ? new HealingStep.TakeBack("Members of its teams do not serve, so the hand-over could not end.")
+                ? new HealingStep.TakeBack("Members of its shards do not serve, so the hand-over could not end.")
                 : healing as HealingStep.Warn;
     }
 }

@@ -9,7 +9,10 @@ namespace CasPaxos.Healing;
 /// </summary>
 internal static class Drains
 {
-    /// <summary>The reason in the history by which the replacement of a drained member is recognised.</summary>
+    /// <summary>
+    /// The reason in the history by which the replacement of a drained member is recognised. Its text is a stored
+    /// format: silos of release 0.8 compare it too.
+    /// </summary>
     public static string ReasonOf(int slot) => $"Slot {slot} is drained.";
 
     /// <summary>Returns the numbers of the teams that are to be dissolved, in their order.</summary>
@@ -55,7 +58,7 @@ internal static class Drains
         if (configuration.Map is { IsHandingOver: true } map)
         {
             var moves = map.Holders.Where(static holder => holder.IsMoving).Distinct().ToList();
-            return moves.Exists(move => leaving.Contains(move.Taker)) ? new("A team that takes partitions is drained.")
+            return moves.Exists(move => leaving.Contains(move.Taker)) ? new("A shard that takes partitions is drained.")
                 : moves.Exists(move => map.Find(move.Team).IsLeaving && !leaving.Contains(move.Team)) ? new(Cancelled)
                 : null;
         }
@@ -63,7 +66,7 @@ internal static class Drains
         var team = configuration.Changing.Holder.Team;
         if (leaving.Contains(team) && configuration.Map!.CountOf(team) == 0)
         {
-            return new($"Team {team} is drained, and has no partitions.");
+            return new($"Shard {team} is drained, and has no partitions.");
         }
 
         var isCancelled = configuration.All.Except(configuration.After).ToList().Exists(slot =>

@@ -83,8 +83,8 @@ internal sealed class HealingPlanner(TimeSpan replaceAfter, bool mayShareMachine
 
     private string DescribeSilence(HealingView view, int slot) => SilenceOf(view, slot)!.Value is var time
         && time.TotalMinutes < 2
-            ? Text($"Slot {slot} has not served for {time.TotalSeconds:0} s")
-            : Text($"Slot {slot} has not served for {time.TotalMinutes:0} min");
+            ? Text($"Replica {slot} has not served for {time.TotalSeconds:0} s")
+            : Text($"Replica {slot} has not served for {time.TotalMinutes:0} min");
 
     /// <summary>Returns the nodes that have offered themselves for a time, and that could be members.</summary>
     private IEnumerable<EmptyNode> FindFit(HealingView view, TimeSpan time) =>
@@ -116,7 +116,7 @@ internal sealed class HealingPlanner(TimeSpan replaceAfter, bool mayShareMachine
             if (view.Members.Any(one => one.Slot == slot && one is { IsWell: false, FreeBytes: < DiskRoom.FreeMin })
                 && FindSpares(view, _settle).Any())
             {
-                return new(Text($"The disk of slot {slot} is almost full, and another spare has room."));
+                return new(Text($"The disk of replica {slot} is almost full, and another spare has room."));
             }
         }
 
@@ -126,7 +126,7 @@ internal sealed class HealingPlanner(TimeSpan replaceAfter, bool mayShareMachine
     private HealingStep.Replace? FindRefill(HealingView view) => view.Members
         .Select(member => FindWiped(view, member.Slot) is { } node
             ? new HealingStep.Replace(
-                member.Slot, node.Address, Text($"The node of slot {member.Slot} has returned with an empty store."))
+                member.Slot, node.Address, Text($"The node of replica {member.Slot} has returned with an empty store."))
             : null)
         .FirstOrDefault(static step => step is not null);
 

@@ -20,7 +20,7 @@ public sealed class NodeUpkeepTests
         var first = await nodes.RunAsync("cluster drain --team 1");
         var repeated = await nodes.RunAsync("cluster drain --team 1");
 
-        Assert.Contains("team 1 dissolved", first);
+        Assert.Contains("shard 1 dissolved", first);
         Assert.Matches($"may be removed: .*{nodes.Addresses[3]}", repeated);
         Assert.Equal(100, (await nodes.RunAsync("list --prefix kept/")).Split("kept/").Length - 1);
     }
@@ -103,7 +103,7 @@ public sealed class NodeUpkeepTests
         var refused = await nodes.RunAsync($"cluster replace --slot 2 --with {nodes.Addresses[2]}", exitCode: 2);
 
         Assert.Contains("mount the volume", refused);
-        Assert.Matches(@"slot 2 +down", await nodes.RunAsync("cluster auto"));
+        Assert.Matches(@"replica 2 +down", await nodes.RunAsync("cluster auto"));
         Assert.False(File.Exists(Path.Combine(disk.Directory, "registers.db")));
         await File.WriteAllTextAsync(Path.Combine(disk.Directory, "no-volume"), "");
         await node.WaitUntilReadyAsync();

@@ -39,7 +39,7 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
         await stop.CancelAsync();
         await watching;
 
-        Assert.Contains("Shares: team 0 50.0 %, team 1 50.0 %", grown, StringComparison.Ordinal);
+        Assert.Contains("Shares: shard 0 50.0 %, shard 1 50.0 %", grown, StringComparison.Ordinal);
         Assert.Matches($"may be removed: .*{nodes.Addresses[3]}", drained);
         await AssertFilledAsync(registers, "grown");
         foreach (var (number, first) in held.Index())
@@ -143,7 +143,7 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
             await run.StepAsync("taken back", () => nodes.RunAsync("cluster abort"), 500);
             await run.StepAsync("left to the silos", () => nodes.RunAsync("cluster auto on --grow"), 0);
             await run.StepAsync("grown", () => Eventually.HoldsAsync(
-                async () => (await nodes.RunAsync("cluster history")).Contains("team 0 dropped its leftovers")), 500);
+                async () => (await nodes.RunAsync("cluster history")).Contains("shard 0 dropped its leftovers")), 500);
         });
 
         await run.ReadAllAsync();

@@ -78,8 +78,8 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         Assert.Equal([0, 2, 3, null], status.Silos.Select(silo => silo.Slot).Order(Comparer<int?>.Create(
             static (one, other) => (one ?? int.MaxValue).CompareTo(other ?? int.MaxValue))));
         Assert.Contains("prepare needs 2, accept 2 of 2", removed.Text, StringComparison.Ordinal);
-        Assert.Contains($"0     {_nodes[0]}", removed.Text, StringComparison.Ordinal);
-        Assert.Contains($"3     {_nodes[3]}", removed.Text, StringComparison.Ordinal);
+        Assert.Contains($"0        {_nodes[0]}", removed.Text, StringComparison.Ordinal);
+        Assert.Contains($"3        {_nodes[3]}", removed.Text, StringComparison.Ordinal);
         Assert.Contains("prepare needs 1, accept 1 of 1", last.Text, StringComparison.Ordinal);
         var total = Assert.IsType<Outcome.Applied>(await registers.GetAsync(new RegisterKey("count")));
         Assert.Equal(counted, long.Parse(total.Current.Payload.Span, CultureInfo.InvariantCulture));
@@ -111,7 +111,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         var last = await RunAsync("remove", "--slot", "3");
 
         Assert.True(replaced.ExitCode == 0, replaced.ToString());
-        Assert.Contains($"3     {_nodes[2]}", replaced.Text, StringComparison.Ordinal);
+        Assert.Contains($"3        {_nodes[2]}", replaced.Text, StringComparison.Ordinal);
         Assert.Matches(@"WHOLE AS OF(.|\n)*\n3 .* \d\d:\d\d:\d\dZ", status.Text);
         Assert.True(read is Outcome.Applied { Current.Exists: true }, read.ToString());
         Assert.True(removed.ExitCode == 0, removed.ToString());
@@ -166,7 +166,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         await starting[2];
         CliResult[] removals = [await RunAsync("remove", "--slot", "1"), await RunAsync("remove", "--slot", "3")];
 
-        Assert.Matches("lost\tslot 1\thit\n(.|\n)*Replace the slot", verified.Text);
+        Assert.Matches("lost\treplica 1\thit\n(.|\n)*Replace the replica", verified.Text);
         Assert.Contains("must be stopped", inUse.Errors, StringComparison.Ordinal);
         Assert.True(stopped.ExitCode == 4, stopped.ToString());
         Assert.Matches("'hit' is damaged.*--accept-loss", stopped.Errors);
@@ -230,13 +230,30 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_terminal_shows_the_reason_of_an_operator_as_it_was_typed()
+    {
+        const string Reason = "the team asked for a slot";
+        var secret = Path.Combine(_folder.FullName, "secret");
+        await File.WriteAllTextAsync(secret, Secret);
+        await RunAsync("quorums", "--reason", Reason);
+
+        var shown = await CliProcess.OnTerminalAsync(
+            "cluster", "history", "--direct", _nodes[0], "--secret-file", secret);
+
+        Assert.Contains(Reason, shown.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_new_cluster_heals_itself_until_an_operator_pauses_that_or_turns_it_off()
     {
         var (shown, paused) = (await RunAsync("auto"), await RunAsync("auto", "pause", "--for", "2 hours"));
         var off = await RunAsync("auto", "off", "--json");
 
-        Assert.Matches($@"^Self-healing is on\.\s+ADDRESS.*\s+{_nodes[0]} +slot 0 +serves .*\s+No spare", shown.Text);
+        Assert.Matches(
+            $@"^Self-healing is on\.\s+ADDRESS.*\s+{_nodes[0]} +replica 0 +serves .*\s+No spare", shown.Text);
         Assert.StartsWith("Self-healing is paused until 2", paused.Text, StringComparison.Ordinal);
+        Assert.Contains("\"role\":\"slot 0\"", off.Text, StringComparison.Ordinal);
+        Assert.DoesNotContain("place", off.Text, StringComparison.Ordinal);
         Assert.Contains("\"on\":false,\"pausedUntil\":null", off.Text, StringComparison.Ordinal);
         Assert.Matches(@"self-healing paused until .*\s+1 .* turned off", (await RunAsync("history")).Text);
     }

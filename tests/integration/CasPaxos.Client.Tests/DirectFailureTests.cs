@@ -23,7 +23,7 @@ public sealed class DirectFailureTests(PostgresFixture postgres)
 
             Assert.True(put.ExitCode == 0, put.ToString());
             Assert.Equal(0, status.ExitCode);
-            Assert.Contains("Slot 1 does not serve", status.Text);
+            Assert.Contains("Replica 1 does not serve", status.Text);
             Assert.Contains("No node may stop.", status.Text);
             Assert.Contains("Warning: Replica 1", status.Text);
             Assert.Contains("No replica may stop.", shown.Text);
@@ -31,7 +31,7 @@ public sealed class DirectFailureTests(PostgresFixture postgres)
             Assert.Contains("cluster replace --slot 1", shown.Text);
             Assert.DoesNotMatch("Warning: Replica 1|FLOOR|Slot", shown.Text);
             Assert.Matches(@"2 of 3 replicas serve(?s:.*)\nREPLICA  SERVES .*VERSION FLOOR", details.Text);
-            Assert.Matches(@"2 of 3 slots serve(?s:.*)\nSLOT  SERVES .*VERSION FLOOR", status.Text);
+            Assert.Matches(@"2 of 3 replicas serve(?s:.*)\nREPLICA  SERVES .*VERSION FLOOR", status.Text);
         }
         finally
         {
@@ -44,7 +44,7 @@ public sealed class DirectFailureTests(PostgresFixture postgres)
     [InlineData("inspect worded")]
     [InlineData("verify --prefix worded")]
     [InlineData("check production")]
-    public async Task A_terminal_gets_replicas_and_a_pipe_gets_slots(string command)
+    public async Task A_terminal_and_a_pipe_get_the_words_of_the_manual(string command)
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
         var databases = string.Join('|', postgres.Cluster.Servers.Select(one => one.ConnectionString()));
@@ -53,9 +53,11 @@ public sealed class DirectFailureTests(PostgresFixture postgres)
         var shown = await CliProcess.OnTerminalAsync(
             [.. command.Split(' '), "--allow-shared-server", "--direct", databases]);
 
-        Assert.Matches("[Ss]lot|SLOT", piped.Text);
-        Assert.Matches("[Rr]eplica|REPLICA", shown.Text);
-        Assert.DoesNotMatch(@"(?i)(?<![-:])\b(slot|team)s?\b", shown.Text);
+        foreach (var text in (string[])[piped.Text, shown.Text])
+        {
+            Assert.Matches("[Rr]eplica|REPLICA", text);
+            Assert.DoesNotMatch(@"(?i)(?<![-:])\b(slot|team)s?\b", text);
+        }
     }
 
     [SkippableFact]

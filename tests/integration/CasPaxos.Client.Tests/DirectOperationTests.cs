@@ -239,7 +239,7 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
 
         Assert.Equal(0, text.ExitCode);
         Assert.Contains("quorum: yes", text.Text);
-        Assert.Contains("SLOT  SERVES  EPOCH", text.Text);
+        Assert.Contains("REPLICA  SERVES  EPOCH", text.Text);
         Assert.Equal("True", json.Field("quorum"));
         Assert.Equal(3, json.Json.GetProperty("slots").GetArrayLength());
         Assert.All(json.Json.GetProperty("slots").EnumerateArray(), slot =>

@@ -22,6 +22,6 @@ public sealed class HostingCheckTests
 
         Assert.Equal(0, init.ExitCode);
         Assert.Matches("Warning: Replica 0 at .*Patroni", init.Text);
-        Assert.Matches("Note: Slot 0: .*Patroni", check.Text);
+        Assert.Matches("Note: Replica 0: .*Patroni", check.Text);
     }
 }

@@ -30,7 +30,7 @@ public sealed class InitTests : IDisposable
         await started;
         var put = await CliProcess.RunAsync(["put", "a", "v", "--gateway", $"127.0.0.1:{_gateway}"]);
 
-        Assert.Contains($"Slot 0: {_nodes[0]}\nWarning: It takes three slots", made.Text);
+        Assert.Contains($"Replica 0: {_nodes[0]}\nWarning: It takes three replicas", made.Text);
         Assert.True(put.ExitCode == 0, put.ToString());
     }
 
@@ -86,7 +86,7 @@ public sealed class InitTests : IDisposable
         var counted = await CliProcess.RunAsync(["incr", "visits"], variables: variables);
 
         AssertTold(missing, ExitCodes.Failed, "does not exist");
-        Assert.Contains("2 slots, 2 must promise", made.Text);
+        Assert.Contains("2 replicas, 2 must promise", made.Text);
         Assert.Equal((0, "1"), (counted.ExitCode, counted.Line));
     }
 

@@ -40,10 +40,10 @@ public sealed class MaintenanceTests(PostgresFixture postgres) : IDisposable
 
         Assert.Equal((9, 9, 0), (found.ExitCode, inspected.ExitCode, repaired.ExitCode));
         Assert.StartsWith(
-            "missing\tslot 2\thit/deleted\ndamaged\tslot 0\thit/flipped\nbehind\tslot 2\thit/older\n" +
-            "contradictory\tslot 1\thit/twice\nSLOT",
+            "missing\treplica 2\thit/deleted\ndamaged\treplica 0\thit/flipped\nbehind\treplica 2\thit/older\n" +
+            "contradictory\treplica 1\thit/twice\nREPLICA",
             found.Text);
-        Assert.Matches(@"Not all slots agree(.|\n)*\n1 +current .*\n2 +behind ", inspected.Text);
+        Assert.Matches(@"Not all replicas agree(.|\n)*\n1 +current .*\n2 +behind ", inspected.Text);
         Assert.Equal(4, repaired.Json.GetProperty("findings").GetArrayLength());
         Assert.Equal(before.Text, (await postgres.RunAsync("list", "--prefix", "hit/")).Text);
         Assert.Single((await Task.WhenAll(Servers.Select(server => server.ExecuteAsync(

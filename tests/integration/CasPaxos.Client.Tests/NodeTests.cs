@@ -47,7 +47,7 @@ public sealed class NodeTests : IAsyncLifetime
         Assert.True(put.ExitCode == 0, put.ToString());
         Assert.True(got.ExitCode == 0, got.ToString());
         Assert.Equal("v", got.Text);
-        Assert.Contains("quorum: yes (1 of 1 slots serve", status.Text);
+        Assert.Contains("quorum: yes (1 of 1 replicas serve", status.Text);
         Assert.True((stranger.ExitCode, client.ExitCode, nobody.ExitCode) == (6, 6, 6), $"{stranger}{client}{nobody}");
         Assert.Contains("Unauthenticated", stranger.Errors + client.Errors);
         Assert.Contains("Cannot connect to any node", nobody.Errors);
@@ -102,7 +102,7 @@ public sealed class NodeTests : IAsyncLifetime
         var none = await RunAsync(ClusterSecret, ["get", "mix/a", .. direct]);
 
         Assert.True(put.ExitCode == 0, put.ToString());
-        Assert.Contains("quorum: yes (2 of 2 slots serve", status.Text);
+        Assert.Contains("quorum: yes (2 of 2 replicas serve", status.Text);
         Assert.True(half.ExitCode == 4, half.ToString());
         Assert.True(none.ExitCode == 6, none.ToString());
         Assert.Contains("Cannot connect to any replica", none.Errors);

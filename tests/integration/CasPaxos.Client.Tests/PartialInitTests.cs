@@ -35,8 +35,9 @@ public sealed class PartialInitTests : IDisposable
 
         Assert.Equal(
             [
-                $"Slot 0: {nodes[0]}",
-                "Warning: It takes three slots to survive the loss of one. 'caspaxos cluster add' adds a slot.", "",
+                $"Replica 0: {nodes[0]}",
+                "Warning: It takes three replicas to survive the loss of one. 'caspaxos cluster add' adds a replica.",
+                "",
             ],
             made.Text.Split('\n')[1..]);
         Assert.Matches($"{OneCopy}.*caspaxos cluster add --with", made.Errors);

@@ -122,7 +122,7 @@ public abstract class RefillSuite(DatabaseProduct product)
         await cluster[0].Server.KillAsync();
 
         Assert.Contains("caspaxos cluster confirm-promotion", refill.Errors, StringComparison.Ordinal);
-        Assert.Contains("promotion of slot 1 confirmed", history.Text, StringComparison.Ordinal);
+        Assert.Contains("promotion of replica 1 confirmed", history.Text, StringComparison.Ordinal);
         await cluster.AssertKeptAsync("marked");
     }
 

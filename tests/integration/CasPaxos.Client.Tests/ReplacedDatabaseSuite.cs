@@ -90,7 +90,7 @@ public abstract class ReplacedDatabaseSuite(DatabaseProduct product)
         await cluster.SucceedAsync("backup", scope.PathOf("backup.jsonl.gz"));
         await cluster.SucceedAsync("cluster", "replace", "--slot", "1", "--with", cluster.OwnerOf(3));
 
-        Assert.Matches($"Slot 1 does not serve: .*{cluster[1].DurabilitySetting}", status.Text);
+        Assert.Matches($"Replica 1 does not serve: .*{cluster[1].DurabilitySetting}", status.Text);
         await cluster[0].Server.KillAsync();
         await cluster.AssertKeptAsync("before");
     }

@@ -69,7 +69,7 @@ public sealed class ChartDatabaseTests
         await CreateLoginsAsync(servers);
         var upgrading = plane.HelmAsync(["upgrade", .. Chart]);
         await AwaitJobAsync(upgrading, first);
-        Assert.Contains("3 slots, 2 must promise", await kubelet.RunJobAsync("caspaxos-init"));
+        Assert.Contains("3 replicas, 2 must promise", await kubelet.RunJobAsync("caspaxos-init"));
         Assert.Contains("has made a new cluster", await upgrading);
 
         async Task CreateLoginsAsync(params ReplicaServer[] databases)

@@ -80,7 +80,7 @@ public sealed class ChartTests : IAsyncLifetime
         await Eventually.HoldsAsync(async () => installing.IsCompleted
             || (await _plane.TryAsync("get", "job", "caspaxos-init")).ExitCode == 0);
         await (installing.IsCompleted ? installing : Task.CompletedTask);
-        Assert.Contains("3 slots, 2 must promise", await _kubelet.WhileAsync(_kubelet.RunJobAsync("caspaxos-init")));
+        Assert.Contains("3 replicas, 2 must promise", await _kubelet.WhileAsync(_kubelet.RunJobAsync("caspaxos-init")));
         await _kubelet.WhileAsync(installing);
         var pods = await _kubelet.PodsAsync(Kubelet.SiloLabel, count: 4);
         _kubelet.Http.DefaultRequestHeaders.Authorization =

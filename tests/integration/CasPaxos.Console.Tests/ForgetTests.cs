@@ -77,7 +77,8 @@ public sealed class ForgetTests(SharedApplication shared) : IDisposable
 
         Assert.Matches($"delete\tledger/ada, state last\n  now: .*{Secret}", preview);
         Assert.Contains("With --grain ledger/ada --exact --apply, registers would be: 3 deleted, 1 replaced", preview);
-        Assert.Matches("mark\tledger/ada, events\n(.|\n)*REMAINS: Slot 0.* is a database(.|\n)*NOT COMPLETE", applied);
+        Assert.Matches(
+            "mark\tledger/ada, events\n(.|\n)*REMAINS: Replica 0.* is a database(.|\n)*NOT COMPLETE", applied);
         Assert.DoesNotContain("now:", applied);
         Assert.Equal("none", (string?)Assert.Single(again["changes"]!.AsArray())!["action"]);
         Assert.Contains("can mean two grains", await app.RunAsync(1, "forget", "--grain", "shelf/10", "--apply"));

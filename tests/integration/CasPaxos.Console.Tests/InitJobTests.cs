@@ -34,7 +34,7 @@ public sealed class InitJobTests : IAsyncLifetime
         var second = await _kubelet.RunJobAsync("caspaxos-init");
         await _plane.RunAsync("wait", "--for=condition=Failed", "job/caspaxos-init", "--timeout=120s");
 
-        Assert.Contains("3 slots, 2 must promise, 2 must accept", first);
+        Assert.Contains("3 replicas, 2 must promise, 2 must accept", first);
         Assert.Contains("already initialised", second);
     }
 

@@ -35,7 +35,7 @@ public sealed class PurgeTests
 
         var purge = PurgeAsync(cluster);
         await Eventually.HoldsAsync(() => Task.FromResult(
-            _reported.Any(text => text.Contains("waits. Slot 2") || text.Contains("waits. Replica 2"))));
+            _reported.Any(text => text.Contains("waits. Replica 2"))));
         Assert.False(purge.IsCompleted);
         Assert.NotEmpty(await FileSearch.FindAsync(cluster.FolderOf(2), Secret));
         await cluster.StartAsync(2);
@@ -69,7 +69,7 @@ public sealed class PurgeTests
 
         var remains = await PurgeAsync(cluster).WaitAsync(TimeSpan.FromMinutes(2));
 
-        Assert.Matches("^Slot 2.* may keep deleted bytes: page [0-9]+ .* is damaged", Assert.Single(remains));
+        Assert.Matches("^Replica 2.* may keep deleted bytes: page [0-9]+ .* is damaged", Assert.Single(remains));
     }
 
     [SkippableFact]
@@ -87,8 +87,8 @@ public sealed class PurgeTests
         Assert.Collection(
             remains,
             static text => Assert.Contains("rests: an import", text),
-            text => Assert.Matches($"^Slot 1.* former store in {former.FullName}", text),
-            static text => Assert.Matches("^Slot 2.* is a database", text));
+            text => Assert.Matches($"^Replica 1.* former store in {former.FullName}", text),
+            static text => Assert.Matches("^Replica 2.* is a database", text));
     }
 
     private Task<List<string>> PurgeAsync(CutCluster cluster) =>

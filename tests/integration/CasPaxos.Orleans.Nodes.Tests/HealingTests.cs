@@ -42,7 +42,7 @@ public sealed class HealingTests : IAsyncLifetime
 
         var begun = healed.History[0];
         Assert.Equal(
-            ("self-healing", "The node of slot 2 has returned with an empty store."), (begun.By, begun.Reason));
+            ("self-healing", "The node of replica 2 has returned with an empty store."), (begun.By, begun.Reason));
         Assert.Equal(3, (await Members.BeginAsync(new MemberChange(2, _cluster.AddressOf(2)))).Epoch);
         await Assert.ThrowsAsync<MemberRefusedException>(
             () => Members.BeginAsync(new MemberChange(1, _cluster.AddressOf(2))));
@@ -62,7 +62,7 @@ public sealed class HealingTests : IAsyncLifetime
 
         await _cluster.StopAsync(2);
         var healed = await HealedAsync(epoch: 3, newest: 3);
-        Assert.StartsWith("Slot 2 has not served for ", healed.History[0].Reason);
+        Assert.StartsWith("Replica 2 has not served for ", healed.History[0].Reason);
 
         await _cluster.StartAsync(2);
         await Eventually.HoldsAsync(

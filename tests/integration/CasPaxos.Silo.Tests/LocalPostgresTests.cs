@@ -101,6 +101,6 @@ public sealed partial class LocalPostgresTests
     [GeneratedRegex("http://127.0.0.1:[0-9]+/")]
     private static partial Regex HttpUrl();
 
-    [GeneratedRegex("^Slot [0-9]:.* ([0-9]+)$", RegexOptions.Multiline)]
+    [GeneratedRegex("^Replica [0-9]:.* ([0-9]+)$", RegexOptions.Multiline)]
     private static partial Regex ProcessIds();
 }

@@ -32,7 +32,7 @@ public sealed class NodeTests : IDisposable
         using var ready = JsonDocument.Parse(await http.GetStringAsync(new Uri(silo.HttpUrl!, "health/ready")));
 
         Assert.True(init.ExitCode == 0, init.Output);
-        Assert.Contains("1 slots, 1 must promise, 1 must accept", init.Output, StringComparison.Ordinal);
+        Assert.Contains("1 replicas, 1 must promise, 1 must accept", init.Output, StringComparison.Ordinal);
         Assert.True(again.ExitCode == 2, again.Output);
         Assert.Equal("""{"ready":true}""", stranger);
         var store = ready.RootElement.GetProperty("slots")[0].GetProperty("store");

@@ -172,8 +172,8 @@ public sealed class StartTests(SiloFixture silo)
         var second = await RunAsync("init --resume", settings);
 
         Assert.Equal(0, first.ExitCode);
-        Assert.Contains("1 slots, 1 must promise, 1 must accept", first.Output, StringComparison.Ordinal);
-        Assert.Contains("3 slots, 2 must promise, 2 must accept", first.Output, StringComparison.Ordinal);
+        Assert.Contains("1 replicas, 1 must promise, 1 must accept", first.Output, StringComparison.Ordinal);
+        Assert.Contains("3 replicas, 2 must promise, 2 must accept", first.Output, StringComparison.Ordinal);
         Assert.Contains("Warning:", first.Output, StringComparison.Ordinal);
         Assert.Contains("/init_membership", first.Output, StringComparison.Ordinal);
         Assert.Equal(2, second.ExitCode);

@@ -29,6 +29,17 @@ public sealed partial class MembershipChangesTests
     }
 
     [Fact]
+    public async Task People_read_of_a_replica_that_leaves_and_the_history_keeps_the_word_that_0_8_looks_for()
+    {
+        var changes = new MembershipChanges(await FillAsync(), new MembershipOptions());
+
+        var begun = await changes.Commands.BeginAsync(Shrink, null, onlyCheck: false, default);
+
+        Assert.StartsWith($"replica {Shrink.Removed} (", MemberCommands.Describe(begun));
+        Assert.StartsWith($"begun: slot {Shrink.Removed} (", begun.History[^1].What);
+    }
+
+    [Fact]
     public async Task Weights_need_consent_and_known_silos_and_then_keep_every_register()
     {
         var (registers, silos) = (await FillAsync(), (bool?)null);

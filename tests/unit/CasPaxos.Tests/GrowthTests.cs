@@ -95,7 +95,7 @@ public sealed class GrowthTests
 
         var steps = Enumerable.Range(0, 40).Select(look => planner.Plan(view, Grow, TimeSpan.FromSeconds(2 * look)));
 
-        Assert.StartsWith("Slot 6 has not served", Assert.IsType<HealingStep.TakeBack>(steps.ToList()[^1]).Why);
+        Assert.StartsWith("Replica 6 has not served", Assert.IsType<HealingStep.TakeBack>(steps.ToList()[^1]).Why);
     }
 
     [Theory]

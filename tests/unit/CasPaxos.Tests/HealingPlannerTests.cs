@@ -19,7 +19,8 @@ public sealed class HealingPlannerTests
 
         Assert.Null(LookFor(seconds: 600, down: ["c0"], spares));
         Assert.Equal(
-            new HealingStep.Replace(2, "c1", "Slot 2 has not served for 10 min."), LookFor(10, down: ["c0"], spares));
+            new HealingStep.Replace(2, "c1", "Replica 2 has not served for 10 min."),
+            LookFor(10, down: ["c0"], spares));
     }
 
     [Fact]
@@ -39,7 +40,7 @@ public sealed class HealingPlannerTests
 
         Assert.Null(LookFor(seconds: 20, down: ["b0"], empty));
         Assert.Equal(
-            new HealingStep.Replace(1, "b0", "The node of slot 1 has returned with an empty store."),
+            new HealingStep.Replace(1, "b0", "The node of replica 1 has returned with an empty store."),
             LookFor(seconds: 10, down: ["b0"], empty));
     }
 
@@ -52,7 +53,7 @@ public sealed class HealingPlannerTests
     [Fact]
     public void Without_a_spare_that_has_room_and_a_machine_of_its_own_the_operators_are_told() => Assert.Equal(
         new HealingStep.Warn(
-            "Slot 0 has not served for 10 min, and no spare on another machine has room for 2 MiB. " +
+            "Replica 0 has not served for 10 min, and no spare on another machine has room for 2 MiB. " +
             "Start that node again, or start a spare."),
         LookFor(610, down: ["a0"], Spare("a1") with { FreeBytes = 1 << 20 }, Spare("b1") with { Machine = "b0" }));
 

@@ -72,7 +72,7 @@ internal static partial class RestoreState
     public static string ReasonOf(DateTimeOffset moment, MomentRequest request) =>
         $"moment {BackupCatalog.Format(moment)}, asked for as '{request.Time}', scope {request.Scope}";
 
-    /// <summary>Names a slot that joins or leaves.</summary>
+    /// <summary>Names a slot that joins or leaves. Release 0.8 looks for this word in what we store.</summary>
     public static string NameSlot(int slot, string? address) => $"slot {slot} ({address})";
 
     /// <summary>True if an event has begun a change in which the slot joins or leaves.</summary>

@@ -49,7 +49,7 @@ internal sealed class ClusterPurge(RegisterClient registers, Pace pace, Action<s
     private static AcceptorUnavailableException Wait(string reason) => new(reason, mayHaveTakenEffect: false);
 
     private static string NameOf(Configuration configuration, int slot) =>
-        configuration.Members[slot].Address is { } address ? $"Slot {slot} ({address})" : $"Slot {slot}";
+        configuration.Members[slot].Address is { } address ? $"Replica {slot} ({address})" : $"Replica {slot}";
 
     private async Task<List<string>> TryRunAsync(CancellationToken stop)
     {

@@ -47,7 +47,7 @@ public sealed class OlderNodeTests
 
         var remains = await purge.RunAsync(default);
 
-        Assert.Matches("^Slot 2.* earlier release.* Upgrade it", Assert.Single(remains));
+        Assert.Matches("^Replica 2.* earlier release.* Upgrade it", Assert.Single(remains));
         Assert.Empty(await FileSearch.FindAsync(cluster.FolderOf(0), "a secret"));
     }
 

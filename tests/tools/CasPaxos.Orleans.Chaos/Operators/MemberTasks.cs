@@ -105,7 +105,7 @@ internal sealed class MemberTasks(Site site, ClumsyOperator operating, Random ra
 
     private async Task WeighAsync()
     {
-        foreach (var (weights, shown) in new[] { ("2 2 1", "of 5 votes"), ("1 1 1", "of 3 slots") })
+        foreach (var (weights, shown) in new[] { ("2 2 1", "of 5 votes"), ("1 1 1", "of 3 replicas") })
         {
             await operating.RunAsync(
                 new($"cluster weights {weights} --accept-risk {Rate}") { Typo = (weights, weights[2..], "weight") });
