@@ -23,9 +23,9 @@ public sealed partial class TutorialTests(ITestOutputHelper output)
     /// <summary>What the block with a command must print.</summary>
     private static readonly Dictionary<string, string> Prints = new()
     {
-        ["caspaxos init"] = "3 slots, 2 must promise, 2 must accept",
+        ["caspaxos init"] = "3 replicas, 2 must promise, 2 must accept",
         ["--no-build apples"] = "apples",
-        ["caspaxos status"] = "quorum: yes (2 of 3 slots serve",
+        ["caspaxos status"] = "quorum: yes (2 of 3 replicas serve",
         ["/baskets/ada"] = """["apples"]""",
     };
 

@@ -48,7 +48,7 @@ public sealed class WindowsOperatorTests : IDisposable
                 --Silo:Tls:RequireClientCertificate=false # .NET sends one when Windows asks, and Wine never asks.
             export CASPAXOS_TLS_CERTIFICATE='ж key.pfx' CASPAXOS_TLS_PASSWORD=secret CASPAXOS_TLS_HOST=silo
             export DOTNET_STARTUP_HOOKS=$hook
-            try 0 slot init --direct $url --tls-ca 'ж ca.crt'
+            try 0 replica init --direct $url --tls-ca 'ж ca.crt'
             try 0 '' put ü Grüße --direct $url --tls-ca 'ж ca.crt'
             await 'gateway at' a.log
             try 0 Grüße get ü --gateway $gateway --tls-ca 'ж ca.crt'
@@ -60,7 +60,7 @@ public sealed class WindowsOperatorTests : IDisposable
     public Task The_members_can_be_changed() => RunAsync(
         $$"""
         b=http://127.0.0.1:{{_scope.NextPorts(10)}} c=http://127.0.0.1:{{_scope.NextPorts(10)}}
-        node "$CASPAXOS_DIRECT" a; try 0 slot init; try 0 '' put ü Grüße
+        node "$CASPAXOS_DIRECT" a; try 0 replica init; try 0 '' put ü Grüße
         node $b b --CasPaxos:Cluster:Nodes:1=$b; node $c c --CasPaxos:Cluster:Nodes:1=$c
         try 0 paused cluster auto pause --for 2h
         try 0 "$b" cluster add --with $b --accept-risk --reason 'für Журнал'
@@ -69,7 +69,7 @@ public sealed class WindowsOperatorTests : IDisposable
         try 0 "$c" cluster replace --slot 1 --with $c --accept-risk
         try 0 localhost cluster readdress --slot 2 --to ${c/127.0.0.1/localhost}
         try 0 weight cluster weights 2 1 --accept-risk --dry-run
-        try 0 '1 slot' cluster remove --slot 2 --accept-risk
+        try 0 '1 replica' cluster remove --slot 2 --accept-risk
         try 0 'für Журнал' cluster history
         try 0 '' cluster watch; try 0 '' cluster resume; try 2 change cluster abort
         try 2 '' cluster grow --dry-run; try 2 '' cluster drain --team 0 --dry-run
@@ -79,7 +79,7 @@ public sealed class WindowsOperatorTests : IDisposable
     [SkippableFact]
     public Task Values_logs_and_fences_can_be_changed() => RunAsync(
         """
-        node "$CASPAXOS_DIRECT" a; try 0 slot init; try 0 '' put ü Grü
+        node "$CASPAXOS_DIRECT" a; try 0 replica init; try 0 '' put ü Grü
         try 0 '' cas ü Grüß --etag "$(tr -d '\r' <said)"; try 0 '' append ü e; try 0 Grüße get ü
         try 0 '' log append жур eins; try 0 жур log list; try 0 '' log show жур
         try 0 eins log follow жур --from 0 --count 1; try 0 '' log delete жур
@@ -110,7 +110,7 @@ public sealed class WindowsOperatorTests : IDisposable
             for kind in deps runtimeconfig; do cp "$bin/CasPaxos.Docs.Tests.$kind.json" Example.$kind.json; done
             CasPaxos__Cluster__Node=$CASPAXOS_DIRECT CasPaxos__Cluster__DataDirectory=data \
                 dotnet Example.dll {{_port + 1}} >app.log 2>&1 &
-            try 0 slot init; await 'is stored' app.log
+            try 0 replica init; await 'is stored' app.log
             try 0 visitor state-versions; try 0 '' backup ж.jsonl
             try 0 30 expiry status; try 0 '' expiry preview; try 0 '' expiry pause; try 0 '' expiry resume
             try 0 news streams show; try 0 '' streams stuck; try 0 '' streams dead-letters
@@ -123,7 +123,7 @@ public sealed class WindowsOperatorTests : IDisposable
             try 0 visitor/Jürgen undo ж.jsonl --grain visitor/Jürgen --apply
             caspaxos mirror-adonet --to "$database" --service-id default >mirror 2>&1 & await Current mirror
             export CASPAXOS_DIRECT=$database
-            try 0 slot init; try 0 '' migrate
+            try 0 replica init; try 0 '' migrate
             try 2 '1 created.*1 unmapped' import-adonet --from "$database" --state visits=visitor:string
             try 0 Jürgen sql 'select grain_key from states'
             """);
