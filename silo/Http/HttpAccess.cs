@@ -6,15 +6,12 @@ using Microsoft.AspNetCore.Http.Features;
 namespace CasPaxos.Silo;
 
 /// <summary>Identifies callers by the rules in <c>CasPaxos:Access</c>, and rejects unknown ones.</summary>
-internal sealed class HttpAccess(
-    AccessControl access, AuditLog audit, IConfiguration configuration, ILogger<HttpAccess> logger)
+internal sealed class HttpAccess(AccessControl access, AuditLog audit)
 {
     private const string Scheme = "Bearer ";
 
-    private readonly BearerToken? _bearerToken = BearerToken.Read(configuration, logger);
-
     /// <summary>True if everybody who reaches the port may use the registers.</summary>
-    public bool AdmitsAll => access.IsOpen && _bearerToken is null;
+    public bool AdmitsAll => access.IsOpen;
 
     /// <summary>Returns the caller, who may be unknown.</summary>
     /// <param name="context">The request.</param>
@@ -30,8 +27,7 @@ internal sealed class HttpAccess(
                 : FindCookie(context);
         var connection = context.Connection;
         var remote = (object?)connection.RemoteIpAddress ?? "an unknown address";
-        return _bearerToken?.Identify(token, remote, hasRules: !access.IsOpen)
-            ?? access.Identify(token, connection.ClientCertificate, remote, count);
+        return access.Identify(token, connection.ClientCertificate, remote, count);
     }
 
     /// <summary>Returns the caller of a request that was admitted.</summary>

@@ -18,9 +18,9 @@ internal static class SiloSettings
     /// <summary>The configuration section of a cluster of nodes.</summary>
     public const string ClusterSection = $"{RegistersSection}:Cluster";
 
-    /// <summary>The first two are read and checked apart. The last has no effect, but all releases accept it.</summary>
+    /// <summary>The first is read and checked apart. The second has no effect, but release 0.8 accepts it.</summary>
     private static readonly string[] OtherKeys =
-        [ClusterSection, BearerToken.Setting, $"{SiloHostOptions.Section}:Tls:{nameof(TlsSettings.Enabled)}"];
+        [ClusterSection, $"{SiloHostOptions.Section}:Tls:{nameof(TlsSettings.Enabled)}"];
 
     /// <summary>Checks that the command line contains only settings.</summary>
     /// <exception cref="SettingsException">An argument is not a setting.</exception>
@@ -84,8 +84,6 @@ internal static class SiloSettings
         AccessRules.Check(registers.Access, nameof(registers.Access), rules);
         errors.AddRange(SettingsException.Name(RegistersSection, rules.Build().Failures ?? []));
 
-        // Release b524865 has served other machines with this token alone, also without https.
-        options.AllowOpenHttp |= BearerToken.Check(configuration, options, registers.Access.Count > 0, errors);
         var result = new SiloHostOptionsValidator(registers.Access.Count > 0).Validate(null, options);
         if (result.Failed)
         {
@@ -223,8 +221,13 @@ internal static class SiloSettings
         }
     }
 
-    private static string HintFor(IConfigurationSection key, Type options) => UnknownKeys.Hint(
-        key.Key, SettingsBinder.KeysOf(options).Concat(options == typeof(CasPaxosOptions) ? ["Cluster"] : []));
+    /// <summary>Whoever sets a token wants the API closed, and must not be left to just remove that setting.</summary>
+    private static string HintFor(IConfigurationSection key, Type options) =>
+        key.Path.Equals($"{SiloHostOptions.Section}:BearerToken", StringComparison.OrdinalIgnoreCase)
+            ? " Protect the silo with access rules in CasPaxos:Access instead, as docs/security.md describes."
+            : UnknownKeys.Hint(
+                key.Key,
+                SettingsBinder.KeysOf(options).Concat(options == typeof(CasPaxosOptions) ? ["Cluster"] : []));
 
     /// <summary>
     /// True for a key that stops the start. A misspelt one would otherwise be ignored, and its default would apply

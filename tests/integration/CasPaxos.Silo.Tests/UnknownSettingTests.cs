@@ -22,6 +22,17 @@ public sealed class UnknownSettingTests
     }
 
     [Theory]
+    [InlineData("Silo:BearerToken")]
+    [InlineData("silo:bearertoken")]
+    [InlineData("Silo:BearerToken:0")]
+    public void A_bearer_token_stops_the_start_and_access_rules_are_the_remedy(string key)
+    {
+        var failure = Assert.Throws<SettingsException>(() => Read(key));
+
+        Assert.Matches("(?i:Silo:BearerToken): there is no such setting.*rules in CasPaxos:Access", failure.Message);
+    }
+
+    [Theory]
     [InlineData("silo:console")]
     [InlineData("Silo:Tls:Enabled")]
     [InlineData("CasPaxos:Coordination:Ownr")]
