@@ -5,7 +5,6 @@ using CasPaxos.Orleans;
 using CasPaxos.Orleans.Connections;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Validation;
-using CasPaxos.Registers.Databases;
 using Microsoft.AspNetCore.HostFiltering;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Configuration.Json;
@@ -226,7 +225,7 @@ internal static class SiloApplication
                 silo.UseAdoNetClustering(clustering =>
                 {
                     clustering.Invariant = "Npgsql";
-                    clustering.ConnectionString = RetiredKeywords.Remove(options.ClusteringConnectionString!);
+                    clustering.ConnectionString = options.ClusteringConnectionString!;
                 });
                 break;
             default:

@@ -250,7 +250,7 @@ internal sealed class SiloService : IRegisterService
     {
         try
         {
-            return new NpgsqlConnectionStringBuilder(RetiredKeywords.Remove(connectionString));
+            return new NpgsqlConnectionStringBuilder(connectionString);
         }
         catch (Exception failure) when (ConnectionKeywords.IsUnreadable(failure))
         {

@@ -1,5 +1,4 @@
 using System.Reflection;
-using CasPaxos.Registers.Databases;
 using Npgsql;
 
 namespace CasPaxos.Silo;
@@ -27,7 +26,7 @@ internal static class ClusteringTables
     private static async Task<string> InWordsAsync(
         string connectionString, Func<NpgsqlConnectionStringBuilder, Task> work)
     {
-        var settings = new NpgsqlConnectionStringBuilder(RetiredKeywords.Remove(connectionString)) { Pooling = false };
+        var settings = new NpgsqlConnectionStringBuilder(connectionString) { Pooling = false };
         var place = $"{settings.Host}:{settings.Port}/{settings.Database ?? settings.Username}";
         try
         {

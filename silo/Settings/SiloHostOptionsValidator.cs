@@ -100,7 +100,7 @@ internal sealed class SiloHostOptionsValidator(bool hasAccessRules) : IValidateO
     {
         try
         {
-            if (string.IsNullOrEmpty(new NpgsqlConnectionStringBuilder(RetiredKeywords.Remove(connectionString)).Host))
+            if (string.IsNullOrEmpty(new NpgsqlConnectionStringBuilder(connectionString).Host))
             {
                 errors.AddError("names no host.", setting);
             }

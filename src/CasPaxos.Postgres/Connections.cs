@@ -26,7 +26,7 @@ internal static partial class Connections
         NpgsqlConnectionStringBuilder settings;
         try
         {
-            settings = new NpgsqlConnectionStringBuilder(RetiredKeywords.Remove(connectionString));
+            settings = new NpgsqlConnectionStringBuilder(connectionString);
         }
         catch (Exception failure) when (ConnectionKeywords.IsUnreadable(failure))
         {
@@ -55,8 +55,8 @@ internal static partial class Connections
 
     /// <inheritdoc cref="ConnectionKeywords.Explain" path="/returns"/>
     /// <summary>Says why Npgsql cannot read a connection string.</summary>
-    public static string Explain(string connectionString) => ConnectionKeywords.Explain(
-        RetiredKeywords.Remove(connectionString), static () => new NpgsqlConnectionStringBuilder());
+    public static string Explain(string connectionString) =>
+        ConnectionKeywords.Explain(connectionString, static () => new NpgsqlConnectionStringBuilder());
 
     /// <summary>The slot and its address, for messages.</summary>
     public static string Place(NpgsqlConnectionStringBuilder settings, int slot) =>

@@ -1,5 +1,4 @@
 using System.Data.Common;
-using CasPaxos.Registers.Databases;
 
 namespace CasPaxos.AdoNet;
 
@@ -15,7 +14,7 @@ internal static class ConnectionInvariant
     public static (string? Invariant, string Remainder) Split(string text)
     {
         var (invariant, rest) = Read(text);
-        return invariant is null || IsPostgres(invariant) ? (null, RetiredKeywords.Remove(rest)) : (invariant, rest);
+        return (IsPostgres(invariant) ? null : invariant, rest);
     }
 
     /// <summary>Puts the invariant of a separate setting into the text.</summary>

@@ -12,8 +12,6 @@ public sealed class ConnectionTextTests
     [InlineData("Invariant=MySql.Data.MySqlClient;Server=db0;Database=app", "mysql://db0:3306/app")]
     [InlineData(@"Invariant=Microsoft.Data.SqlClient;Data Source=db0\one;Database=app", @"sqlserver://db0\one/app")]
     [InlineData("Invariant=Npgsql;Host=db0;Database=app", "db0:5432/app")]
-    [InlineData("Host=db0;Database=app; MULTIPLEXING = false", "db0:5432/app")]
-    [InlineData("Invariant=Npgsql;Write Coalescing Buffer Threshold Bytes=9;Host=db0;Database=app", "db0:5432/app")]
     [InlineData("Host=db0;Database=app;Password='Invariant=MySqlConnector'", "db0:5432/app")]
     public void The_address_shows_the_product_and_leads_to_the_same_database(string text, string address)
     {

@@ -110,8 +110,9 @@ public sealed class UsageTests
         "unknown invariant 'Oracle'", "import-adonet", "--state", "a=b:guid", "--direct", "Host=a", "--from",
         "Invariant=Oracle;Password=geheim")]
     [InlineData("cannot be read", "get", "k", "--clustering-connection", "Password=geheim;Port=none")]
-    [InlineData("'Port' is", "get", "k", "--clustering-connection", "Multiplexing=false;Port=none;Password=geheim")]
-    [InlineData("'Port' is", "get", "k", "--direct", "Multiplexing=false;Port=none;Password=geheim")]
+    [InlineData("'Port' is", "get", "k", "--direct", "Port=none;Password=geheim")]
+    [InlineData("'Multiplexing'", "get", "k", "--clustering-connection", "Multiplexing=false;Password=geheim")]
+    [InlineData("'Multiplexing'", "get", "k", "--direct", "Host=a;Multiplexing=false;Password=geheim")]
     [InlineData("cannot be read", "get", "k", "--direct", "Nonsense=1;Password=geheim")]
     public async Task Wrong_usage_is_told_in_two_lines_and_ends_with_1(string message, params string[] arguments)
     {

@@ -52,7 +52,7 @@ public sealed class SettingsTests
             },
         });
 
-        var unsafeString = server.ConnectionString() + ";Options=-c synchronous_commit=off;Multiplexing=true";
+        var unsafeString = server.ConnectionString() + ";Options=-c synchronous_commit=off";
         await using var acceptor = await TestAcceptor.CreateAsync(unsafeString);
         var reply = await acceptor.AcceptAsync("a", B(1), "v");
 

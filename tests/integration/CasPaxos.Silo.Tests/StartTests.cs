@@ -160,7 +160,7 @@ public sealed class StartTests(SiloFixture silo)
         var settings = new Dictionary<string, string>
         {
             ["CasPaxos:AllowSharedServer"] = "true",
-            ["Silo:ClusteringConnectionString"] = server.ConnectionString("init_membership") + ";Multiplexing=false",
+            ["Silo:ClusteringConnectionString"] = server.ConnectionString("init_membership"),
             ["Silo:ClusteringDatabases:0"] = await server.CreateDatabaseAsync("init_registers"),
         };
         for (var slot = 0; slot < 3; slot++)

@@ -312,7 +312,7 @@ public sealed partial class SiloProcessCluster : IAsyncDisposable
         if (!options.MembershipInRegisters)
         {
             settings["Silo:Clustering"] = nameof(ClusteringKind.AdoNet);
-            settings["Silo:ClusteringConnectionString"] = $"{membership};Multiplexing=false"; // Npgsql refuses it.
+            settings["Silo:ClusteringConnectionString"] = membership;
         }
 
         for (var slot = 0; slot < postgres.ConnectionStrings.Count; slot++)
