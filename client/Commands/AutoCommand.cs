@@ -25,8 +25,8 @@ internal static class AutoCommand
 
     private static readonly Option<bool> Grow = new("--grow")
     {
-        Description = "With 'on': spares form shards and take their share without a further command. No earlier " +
-            "release can use the cluster after that. 'on' without it ends this.",
+        Description = "With 'on': spares form shards and take their share without a further command. 'on' " +
+            "without it ends this.",
     };
 
     private static readonly Option<int?> Spares = new("--spares")

@@ -29,7 +29,7 @@ internal static class JobTable
         }
 
         return table.Lines().Concat(silos.Where(static silo => silo.Jobs is null).Select(static silo =>
-            $"The jobs of {silo.Name ?? "one silo"} are not known. It has not answered, or a silo is older than 0.5."));
+            $"The jobs of {silo.Name ?? "one silo"} are not known, because it has not answered."));
     }
 
     /// <summary>Shows the views and projections after an empty line; nothing if there are none.</summary>

@@ -4,8 +4,8 @@ namespace CasPaxos.Client.Production;
 
 /// <summary>The points of the production checklist that compare the silos, or need the view of each one.</summary>
 /// <remarks>
-/// Scripts of release 0.5 cannot name these checks in --skip, and may wait for exit code 0 before they upgrade a silo.
-/// So only what is seen to be wrong fails here, and what this connection or a release cannot show is a note.
+/// Scripts may wait for exit code 0 before they upgrade a silo. So only what is seen to be wrong fails here, and what
+/// this connection cannot show is a note.
 /// </remarks>
 internal static class AgreementChecks
 {
@@ -62,13 +62,10 @@ internal static class AgreementChecks
                 "was used as a further line of the key file, because some files may need it.")
             : null;
 
-    /// <summary>Says why something that silos report since release 0.6 is not known of all; null if it is.</summary>
-    public static string? ExplainUnseen(ClusterFacts facts, string what) => facts.UnknownSetups is { } unknown
+    /// <summary>Says why something that silos report is not known of all; null if it is.</summary>
+    private static string? ExplainUnseen(ClusterFacts facts, string what) => facts.UnknownSetups is { } unknown
         ? $"The {what} of some silos are not known. {unknown.Detail} {unknown.Remedy}"
-        : facts.FindSilos(static setup => setup.Shared is null) is { } old
-            ? $"The {what} of these silos are not known, because they or the one that was asked have release 0.5: " +
-                $"{old}. Repeat the check when all silos are upgraded."
-            : null;
+        : null;
 
     private static bool IsOfBackup(string name) => name.StartsWith(SharedSetting.OfBackup, StringComparison.Ordinal);
 

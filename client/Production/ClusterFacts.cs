@@ -27,8 +27,7 @@ internal sealed record ClusterFacts(ServiceStatus Status, Overview? Overview, bo
     public Finding? UnknownSetups => Overview is null ? NeedsSilos
         : !IsAdmin ? NeedsAdmin
         : Names(Silos.Where(static silo => silo.Setup is null)) is { } silent ? Finding.Unknown(
-            $"These silos have not reported their settings: {silent}.",
-            "Repeat the check when all silos answer, and run release 0.5 or later.")
+            $"These silos have not reported their settings: {silent}.", "Repeat the check when all silos answer.")
         : null;
 
     /// <summary>Lists the silos whose settings are known to meet a condition; null if there are none.</summary>

@@ -102,7 +102,7 @@ internal static class ProductionCommand
             var overview = await silos.OverviewAsync(stop);
             if (attempt == AttemptsMax
                 || (overview.Heals is not null && overview.Silos.All(static silo =>
-                    silo is { Ways: { } ways, Setup: not { Shared: not null, Degradations: null } }
+                    silo is { Ways: { } ways, Setup: not { Degradations: null } }
                     && ways.All(static way => way.Milliseconds is not null))))
             {
                 return overview;

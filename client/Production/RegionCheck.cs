@@ -4,9 +4,7 @@ namespace CasPaxos.Client.Production;
 /// Finds regions by the round trips that the silos have measured. Names do not show them: two zones may be in one
 /// region, and a database has no zone.
 /// </summary>
-/// <remarks>
-/// Scripts of release 0.6 cannot name this check in --skip. So it fails only for silos with a later setting.
-/// </remarks>
+/// <remarks>It fails only if a setting of the silos shows that the cluster is meant to span regions.</remarks>
 internal static class RegionCheck
 {
     /// <summary>Zones of one region are 1 to 2 ms apart, and regions seldom less than this.</summary>

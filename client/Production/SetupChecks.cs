@@ -79,10 +79,7 @@ internal static class SetupChecks
         }
 
         return backups.Max(static backup => backup.Verified) is { } at
-            ? new(Verdict.Pass, $"The backup of {at:u} was read back and verified.")
-            {
-                Note = AgreementChecks.ExplainUnseen(facts, "backup settings"),
-            }
+            ? Finding.Pass($"The backup of {at:u} was read back and verified.")
             : Finding.Fail(
                 $"No recent backup is verified yet. {backups[0].Summary}",
                 "Repeat the check in a few minutes. If this lasts, look at the silos' log event 2788.");

@@ -35,8 +35,7 @@ internal static class GrowCommand
 
     public static Command Create() => CommandLineProgram.Of(
         "grow",
-        "Forms shards of spares, and gives each shard an equal share of the registers. Clients continue to work. " +
-        "Afterwards, no release before 0.4 can use the cluster.",
+        "Forms shards of spares, and gives each shard an equal share of the registers. Clients continue to work.",
         RunAsync,
         To,
         Rate,

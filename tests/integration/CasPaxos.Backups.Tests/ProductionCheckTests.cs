@@ -51,26 +51,6 @@ public sealed class ProductionCheckTests
     }
 
     [Fact]
-    public void What_a_silo_of_release_0_5_does_not_report_is_a_note_and_hides_no_failure()
-    {
-        var facts = Facts(Good with { Shared = null, Degradations = null });
-        var wrong = facts.Silos[0] with
-        {
-            Name = "third",
-            Setup = Good with { Shared = [Good.Shared![0] with { Value = "2" }], Degradations = ["jobs: It fails."] },
-        };
-
-        Assert.Equal("Agreement Skipped", Judge(facts));
-        Assert.All(
-            [SetupChecks.Backup(facts), AgreementChecks.Agreement(facts), AgreementChecks.Health(facts)],
-            found => Assert.Contains("release 0.5: second.", found.Note));
-        Assert.All(Checks, check => Assert.Null(check(Facts(Good)).Note));
-        Assert.Equal(
-            "Agreement Fail, Health Fail",
-            Judge(facts with { Overview = facts.Overview! with { Silos = [.. facts.Silos, wrong] } }));
-    }
-
-    [Fact]
     public void A_degraded_silo_fails()
     {
         var good = Facts(Good);
