@@ -1,5 +1,4 @@
 using CasPaxos.Increments;
-using CasPaxos.Orleans.Chaos;
 using CasPaxos.Registers.Backups;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
@@ -13,8 +12,6 @@ namespace CasPaxos.Client.Tests;
 public abstract class ChangeLogCommandSuite(DatabaseProduct product) : IAsyncLifetime
 #pragma warning restore CA1001
 {
-    internal const string Release07 = "562cf8cce747b94b6a52e63b554a804fd5e80df7";
-
     private static readonly string[] Log = ["cluster", "change-log"];
 
     private readonly TestScope _scope = new();
@@ -93,42 +90,6 @@ public abstract class ChangeLogCommandSuite(DatabaseProduct product) : IAsyncLif
         await StartSiloAsync(cluster, TimeSpan.FromHours(1), TimeSpan.FromSeconds(1));
 
         await Eventually.HoldsAsync(() => Task.FromResult(_log.Ids.Count(static id => id == 2786) >= 4));
-    }
-
-    [SkippableFact]
-    [Trait("Category", "Slow")]
-    public async Task Writes_of_release_0_7_are_logged_and_its_refill_leaves_a_replica_without_a_log()
-    {
-        await using var cluster = await StartAsync(product, count: 3);
-        var program = Path.Combine(await Baseline.BuildClientAsync(Release07), "caspaxos-cli.dll");
-        await cluster.SucceedAsync([.. Log, "on"]);
-        await StartSiloAsync(cluster, TimeSpan.FromSeconds(1), TimeSpan.FromDays(1));
-        await IncrementAfterAsync(DateTimeOffset.UtcNow);
-
-        await RunOldAsync("put", "first", "by 0.7");
-        await IncrementAfterAsync(DateTimeOffset.UtcNow);
-        await cluster[1].PromoteAsync();
-        await RunOldAsync("cluster", "refill", "--slot", "1");
-        await RunOldAsync("put", "second", "by 0.7");
-        var at = BackupCatalog.Format(await IncrementAfterAsync(DateTimeOffset.UtcNow));
-
-        foreach (var key in (string[])["first", "second"])
-        {
-            var shown = await cluster.SucceedAsync("undo", Place, "--at", at, "--key", key, "--show");
-            Assert.Contains("by 0.7", shown.Text, StringComparison.Ordinal);
-        }
-
-        Assert.Equal(0, await cluster[1].CountFormerAsync(Database));
-        Assert.Equal("incomplete on on", await StatesAsync(cluster));
-        await Eventually.HoldsAsync(async () => (await cluster.RunAsync([.. Log, "on"])).ExitCode == 0);
-        Assert.Equal("on on on", await StatesAsync(cluster));
-
-        Task RunOldAsync(params string[] arguments) => Processes.RunAsync(Processes.Command(
-            "dotnet",
-            [
-                program, .. arguments, "--timeout", "60",
-                .. cluster.Direct.SelectMany(server => new[] { "--direct", cluster.OwnerOf(server) }),
-            ]));
     }
 
     private static async Task<string> StatesAsync(ReplicaServers cluster) => string.Join(

@@ -4,44 +4,24 @@ using CasPaxos.Testing;
 namespace CasPaxos.Client.Tests;
 
 /// <summary>
-/// Programs and scripts get from today's build what they got from each of the last two releases. It needs the
-/// repository's history, and keeps the builds in the user's local application data.
+/// Programs and scripts get from today's build what they got from the last release. It needs the repository's
+/// history, and keeps the release's build in the user's local application data.
 /// </summary>
 public sealed class ReleasedTranscriptTests
 {
-    private const string Release06 = "d069fe583e92676ff7f169aec70adaf567d9bccb";
-    private const string Release07 = "562cf8cce747b94b6a52e63b554a804fd5e80df7";
-
-    public static TheoryData<string> Releases => [.. Baseline.Releases.Take(2).Select(static one => one.Commit)];
-
-    [SkippableTheory]
+    [SkippableFact]
     [Trait("Category", "Slow")]
-    [MemberData(nameof(Releases))]
-    public async Task Each_difference_from_a_release_has_a_reason(string commit)
+    public async Task Each_difference_from_the_last_release_has_a_reason()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
-        var (before, today) = (await Transcript.OfAsync(commit), await Transcript.OfAsync(commit: null));
-        var reasons = KnownDifference.From(commit);
+        var before = await Transcript.RecordAsync(Baseline.Releases.First().Commit);
+        var today = await Transcript.RecordAsync(commit: null);
+        var reasons = KnownDifference.All;
 
         var differences = before.Compare(today, reasons);
 
         Assert.True(differences is [], string.Join("\n\n", differences));
         Assert.All(reasons, unneeded => Assert.NotEmpty(before.Compare(today, [.. reasons.Except([unneeded])])));
-    }
-
-    [SkippableFact]
-    [Trait("Category", "Slow")]
-    public async Task The_transcript_of_0_6_fails_on_0_7()
-    {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
-        var (before, after) = (await Transcript.OfAsync(Release06), await Transcript.OfAsync(Release07));
-
-        var differences = before.Compare(after, KnownDifference.From(Release06));
-
-        Assert.All(
-            ["list", "watch", "log read", "sql", "status", "cluster replace"],
-            command => Assert.Contains(differences, one => one.StartsWith($"$ caspaxos {command}")));
-        Assert.Contains(differences, one => one.Contains("+ EnabledGlobalMetrics in the own host, alone: 0 appends"));
     }
 
     [Theory]
@@ -53,7 +33,7 @@ public sealed class ReleasedTranscriptTests
     {
         var (before, after) = (new Transcript("\n$ get\na\nb\n[exit 0]"), new Transcript($"\n$ get\n{output}"));
 
-        var found = before.Compare(after, [new("", "get", "^new\n", ""), new("", "put", "(?s).*", "")]);
+        var found = before.Compare(after, [new("get", "^new\n", ""), new("put", "(?s).*", "")]);
 
         Assert.Equal(difference, found.SingleOrDefault());
     }

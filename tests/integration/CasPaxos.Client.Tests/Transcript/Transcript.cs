@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
 using CasPaxos.Orleans.Chaos;
 using CasPaxos.Testing;
@@ -12,13 +11,7 @@ internal sealed class Transcript(string text)
 {
     private const string Sources = "tests/integration/CasPaxos.Client.Tests/Transcript";
 
-    private static readonly ConcurrentDictionary<string, Task<Transcript>> Recorded = [];
-
     private readonly string[][] _steps = [.. text.Split("\n$ ").Skip(1).Select(static step => step.Split('\n', 2))];
-
-    /// <summary>Runs the script, once in this process.</summary>
-    /// <param name="commit">A release; null for today's build.</param>
-    public static Task<Transcript> OfAsync(string? commit) => Recorded.GetOrAdd(commit ?? "today", RecordAsync);
 
     /// <summary>Describes each step whose output differs, apart from what the reasons excuse.</summary>
     public List<string> Compare(Transcript later, KnownDifference[] reasons)
@@ -36,19 +29,15 @@ internal sealed class Transcript(string text)
         string Excuse(string[] step) => reasons.Aggregate(step[1], (output, reason) => reason.Excuse(step[0], output));
     }
 
-    private static string Describe(string[] before, string[] after) =>
-        before.Except(after).Select(static line => $"- {line}")
-            .Concat(after.Except(before).Select(static line => $"+ {line}"))
-            .DefaultIfEmpty("The lines have another order or number.")
-            .Aggregate(static (all, line) => $"{all}\n{line}");
-
-    /// <summary>The text stays beside the test's assembly, for whoever looks into a difference.</summary>
-    private static async Task<Transcript> RecordAsync(string build)
+    /// <summary>Runs the script. The text stays beside the test's assembly, to show any difference.</summary>
+    /// <param name="commit">A release; null for today's build.</param>
+    public static async Task<Transcript> RecordAsync(string? commit)
     {
-        var (cli, silo) = build == "today"
+        var build = commit ?? "today";
+        var (cli, silo) = commit is null
             ? (AppContext.BaseDirectory, Checkout.PathOf(
                 "silo", Path.GetRelativePath(Checkout.PathOf(Sources, ".."), AppContext.BaseDirectory)))
-            : await BuildAsync(build);
+            : await BuildAsync(commit);
         await using var scope = new TestScope();
         var server = scope.AddServer(await PostgresServer.StartAsync(new() { InMemory = true }));
         var other = scope.AddServer(await PostgresServer.StartAsync(new() { InMemory = true }));
@@ -72,6 +61,12 @@ internal sealed class Transcript(string text)
         Assert.True(exitCode == 0, text);
         return new(text);
     }
+
+    private static string Describe(string[] before, string[] after) =>
+        before.Except(after).Select(static line => $"- {line}")
+            .Concat(after.Except(before).Select(static line => $"+ {line}"))
+            .DefaultIfEmpty("The lines have another order or number.")
+            .Aggregate(static (all, line) => $"{all}\n{line}");
 
     private static async Task<(string Cli, string Silo)> BuildAsync(string commit)
     {
