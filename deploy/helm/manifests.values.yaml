@@ -1,5 +1,5 @@
 # The values from which scripts/manifests.sh generates ../kubernetes.yaml and ../kubernetes-init.yaml.
-# They keep what an installation of those files cannot change, and use no setting that release 0.5 would refuse.
+# They keep what an installation of those files cannot change, and use no setting that the last release would refuse.
 name: caspaxos
 nodes: {replicas: 3, zoneSpread: preferred, updateStrategy: OnDelete}
 existingSecret: caspaxos

@@ -61,23 +61,25 @@ public sealed class ChartChangeTests
 
     [SkippableFact]
     [Trait("Category", "Slow")]
-    public async Task The_manifest_and_then_the_chart_take_an_installation_of_release_05_over_and_restart_no_pod()
+    public async Task The_manifest_and_then_the_chart_take_the_last_releases_installation_over_and_restart_no_pod()
     {
         await using var plane = new ControlPlane();
         await plane.StartAsync();
         var released = Checkout.PathOf("tests", "integration", "CasPaxos.Console.Tests", "Samples");
-        await plane.RunAsync("apply", "-f", Path.Combine(released, "kubernetes-0.5.yaml"));
+        await plane.RunAsync("apply", "-f", Path.Combine(released, "kubernetes-2300610.yaml"));
         var pods = await Eventually.ReachedAsync(ListAsync, static ids => ids.Split(' ').Length == 3);
 
         await plane.RunAsync("apply", "-f", Checkout.PathOf("deploy", "kubernetes.yaml"));
-        await plane.RunAsync("wait", "--for=jsonpath={.status.observedGeneration}=2", "sts/caspaxos", "--timeout=120s");
+        var generation = await plane.RunAsync("get", "sts/caspaxos", "-ojsonpath={.metadata.generation}");
+        await plane.RunAsync(
+            "wait", $"--for=jsonpath={{.status.observedGeneration}}={generation}", "sts/caspaxos", "--timeout=120s");
         var selectors = await plane.RunAsync("get", "services", "caspaxos", "caspaxos-nodes", "-ojson");
         await plane.HelmAsync(
             "install", "caspaxos", ControlPlane.Chart, "--take-ownership", "--force-conflicts",
             "-f", Checkout.PathOf("deploy", "helm", "manifests.values.yaml"));
 
         Assert.Equal(pods, await ListAsync());
-        Assert.DoesNotContain("part-of", selectors); // The running pods lack that label.
+        Assert.DoesNotContain("part-of", selectors); // Pods that an upgrade has not replaced yet may lack that label.
         Assert.Equal("", await plane.RunAsync("get", "jobs", "-oname"));
 
         Task<string> ListAsync() => plane.RunAsync("get", "pods", "-ojsonpath={.items[*].metadata.uid}");

@@ -19,17 +19,8 @@ public sealed class ChartLifeTests : IAsyncLifetime
 
     private readonly ControlPlane _plane = new();
 
-    public static TheoryData<string, bool> ReleasedCharts()
-    {
-        var data = new TheoryData<string, bool>();
-        foreach (var file in Directory.GetFiles(SamplePath(""), "chart-*.tgz"))
-        {
-            data.Add(Path.GetFileName(file), true);
-            data.Add(Path.GetFileName(file), false);
-        }
-
-        return data;
-    }
+    private static string LastRelease =>
+        Checkout.PathOf("tests", "integration", "CasPaxos.Console.Tests", "Samples", "chart-2300610.tgz");
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -69,10 +60,12 @@ public sealed class ChartLifeTests : IAsyncLifetime
     }
 
     [SkippableTheory]
-    [MemberData(nameof(ReleasedCharts))]
-    public async Task An_installation_of_a_release_upgrades_and_rolls_back(string chart, bool byHelm)
+    [InlineData(true, false)]
+    [InlineData(false, false)]
+    [InlineData(true, true)]
+    public async Task An_installation_of_the_last_release_upgrades_and_rolls_back(bool byHelm, bool isAged)
     {
-        var shop = await StartAsync(byHelm, SamplePath(chart));
+        var shop = await StartAsync(byHelm, isAged ? await AgeAsync() : LastRelease);
         await shop.DeployAsync("nodes.storage.size=1024Gi,image.tag=4711");
         var secrets = await shop.SecretsAsync();
 
@@ -92,7 +85,7 @@ public sealed class ChartLifeTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task The_rights_that_the_first_chart_needed_are_enough_for_each_step()
+    public async Task The_rights_that_the_last_release_needs_are_enough_for_each_step()
     {
         await _plane.StartAsync();
         await GrantAsync(
@@ -101,13 +94,14 @@ public sealed class ChartLifeTests : IAsyncLifetime
         await GrantAsync("persistentvolumeclaims", "get");
         await Eventually.HoldsAsync(async () =>
             (await _plane.TryAsync("auth", "can-i", "get", "pvc", "--as=pipeline")).ExitCode == 0);
-        var (first, shop) = (SamplePath("chart-d069fe5.tgz"), new Installation(_plane, byHelm: true));
+        var shop = new Installation(_plane, byHelm: true);
 
-        await HelmAsync("install", "shop", first);
+        await HelmAsync("install", "shop", LastRelease);
         await shop.PodsAsync(4);
         await HelmAsync("uninstall", "shop");
+        await _plane.RunAsync("delete", "secret", "shop-volumes");
         Assert.Contains("no record of their clusterId", await HelmAsync("install", "shop", ControlPlane.Chart));
-        await HelmAsync("install", "old", first);
+        await HelmAsync("install", "old", LastRelease);
         await HelmAsync("upgrade", "old", ControlPlane.Chart);
         await HelmAsync("rollback", "old");
         Assert.Contains("makes a new cluster", await HelmAsync("install", "new", ControlPlane.Chart));
@@ -124,12 +118,15 @@ public sealed class ChartLifeTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task A_new_installation_must_fit_the_volumes_that_the_chart_of_0_7_has_left()
+    public async Task A_new_installation_must_fit_volumes_whose_record_is_a_ConfigMap()
     {
-        var shop = await StartAsync(byHelm: true, SamplePath("chart-562cf8c.tgz"));
+        var shop = await StartAsync(byHelm: true, LastRelease);
         await shop.DeployAsync();
         await shop.PodsAsync(4);
         await shop.UninstallAsync();
+        await _plane.RunAsync("delete", "secret", "shop-volumes");
+        await _plane.RunAsync("annotate", "secrets", "shop", "shop-tls", "caspaxos/volumes-");
+        await _plane.RunAsync("create", "configmap", "shop-volumes", "--from-literal=serviceId=caspaxos");
 
         shop.Chart = ControlPlane.Chart;
         AssertRefused("was stored with caspaxos", await shop.TryDeployAsync("serviceId=other"));
@@ -188,10 +185,27 @@ public sealed class ChartLifeTests : IAsyncLifetime
         AssertRefused("Keep nodes.replicas=7", await shop.TryRollBackAsync(3));
     }
 
-    private static string SamplePath(string name) =>
-        Path.Combine(Checkout.PathOf("tests", "integration", "CasPaxos.Console.Tests", "Samples"), name);
-
     private static string ImageOf(V1PodSpec pod) => pod.Containers[0].Image;
+
+    /// <summary>
+    /// Makes the last release's chart act as in an installation that began with the chart of 0.6. Its Secrets are no
+    /// hooks, and the defaults that Helm has kept lack some values.
+    /// </summary>
+    private async Task<string> AgeAsync()
+    {
+        await Processes.RunAsync(Processes.Command("tar", "-xzf", LastRelease, "-C", _plane.PathOf("")));
+        Edit("templates/_names.tpl", @"\(not \$isFormer\)", "false");
+        Edit("values.yaml", @"(?m)^(databases|admissionPolicy|podSecurityContext):.*\n( .*\n)*", "");
+        Edit("templates/_values.tpl", "(?<=\"podSecurityContext\" )dict", """(dict "runAsUser" 1654 "fsGroup" 1654)""");
+        return _plane.PathOf("caspaxos");
+
+        void Edit(string name, string pattern, string replacement)
+        {
+            var file = _plane.PathOf($"caspaxos/{name}");
+            Assert.Matches(pattern, File.ReadAllText(file));
+            File.WriteAllText(file, Regex.Replace(File.ReadAllText(file), pattern, replacement));
+        }
+    }
 
     private static void AssertRefused(string remedy, (bool Succeeded, string Output) result)
     {

@@ -1,11 +1,11 @@
-# Three nodes, each with its own volume. README.md has the steps, and docs/deployment.md those for more nodes.
+# scripts/manifests.sh has generated this from the Helm chart (04af6e4f632b0530). README.md has the steps.
 apiVersion: v1
 kind: Service
 metadata:
   name: caspaxos-nodes
 spec:
   clusterIP: None
-  publishNotReadyAddresses: true # A node becomes ready only after it has reached the others.
+  publishNotReadyAddresses: true # A node becomes ready only after the others have reached it.
   selector:
     app.kubernetes.io/name: caspaxos
   ports:
@@ -27,7 +27,7 @@ kind: PodDisruptionBudget
 metadata:
   name: caspaxos
 spec:
-  maxUnavailable: 1 # Also with many pods, because any two of them may be in one team.
+  maxUnavailable: 1 # Also with many pods, because any two of them may be in one shard.
   selector:
     matchLabels:
       app.kubernetes.io/name: caspaxos
@@ -37,7 +37,7 @@ kind: StatefulSet
 metadata:
   name: caspaxos
 spec:
-  # Further pods are spares. They replace a member that is down for ten minutes, or form teams after 'cluster grow'.
+  # Further pods are spares. They replace a member that is down for ten minutes, or form shards after 'cluster grow'.
   # Run 'cluster drain' before you lower the number: Kubernetes removes the last pods at once, in spite of the budget.
   replicas: 3
   persistentVolumeClaimRetentionPolicy: {whenScaled: Retain, whenDeleted: Retain} # So such a mistake loses no data.
@@ -53,15 +53,8 @@ spec:
     metadata:
       labels:
         app.kubernetes.io/name: caspaxos
+        app.kubernetes.io/part-of: caspaxos
     spec:
-      terminationGracePeriodSeconds: 30
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 1654
-        fsGroup: 1654
-        seccompProfile: {type: RuntimeDefault}
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -69,9 +62,25 @@ spec:
               labelSelector:
                 matchLabels:
                   app.kubernetes.io/name: caspaxos
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: caspaxos
+      terminationGracePeriodSeconds: 60
+      shareProcessNamespace: true # As process 1, an evicted silo might be unable to end itself.
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 1654
+        runAsNonRoot: true
+        runAsUser: 1654
+        seccompProfile: {"type":"RuntimeDefault"}
       containers:
         - name: silo
-          image: caspaxos-silo:0.5
+          image: caspaxos-silo:0.8
           ports:
             - {name: node, containerPort: 7070}
             - {name: http, containerPort: 8080}
@@ -79,47 +88,63 @@ spec:
             - {name: gateway, containerPort: 30000}
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: Orleans__Name, value: "$(POD)"}
+            - {name: Orleans__ClusterId, value: "caspaxos"}
+            - {name: Orleans__ServiceId, value: "caspaxos"}
+            - {name: Orleans__Endpoints__AdvertisedIPAddress, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
             - {name: Silo__Name, value: "$(POD)"}
+            - {name: Silo__ClusterId, value: "caspaxos"}
+            - {name: Silo__ServiceId, value: "caspaxos"}
             - {name: Silo__AdvertisedIPAddress, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
             - {name: Silo__HttpUrl, value: "http://*:8080"}
             - {name: Silo__AllowOpenHttp, value: "true"} # Tokens cross the network of the pods unencrypted.
-            - {name: Silo__DrainTime, value: "00:00:05"}
-            - {name: Silo__Console, value: "true"}
-            - {name: Silo__Prometheus, value: "true"}
             - {name: CasPaxos__Cluster__Nodes__0, value: "http://caspaxos-0.caspaxos-nodes:7070"}
             - {name: CasPaxos__Cluster__Nodes__1, value: "http://caspaxos-1.caspaxos-nodes:7070"}
             - {name: CasPaxos__Cluster__Nodes__2, value: "http://caspaxos-2.caspaxos-nodes:7070"}
-            - {name: CasPaxos__Cluster__Node, value: "http://$(POD).caspaxos-nodes:7070"}
-            - {name: CasPaxos__Cluster__CanBeSpare, value: "true"}
-            - {name: CasPaxos__Cluster__DataDirectory, value: /var/lib/caspaxos/store}
-            - {name: CasPaxos__Cluster__ClusterSecrets__0, valueFrom: {secretKeyRef: {name: caspaxos, key: cluster}}}
-            - {name: CasPaxos__Cluster__ClientSecrets__0, valueFrom: {secretKeyRef: {name: caspaxos, key: client}}}
+            - name: CasPaxos__Cluster__Zone # Kubernetes copies this label from the machine, from version 1.35 on.
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            - {name: CasPaxos__Cluster__ClusterSecrets__0, valueFrom: {secretKeyRef: {name: "caspaxos", key: cluster}}}
+            - {name: CasPaxos__Cluster__ClientSecrets__0, valueFrom: {secretKeyRef: {name: "caspaxos", key: client}}}
             - {name: CasPaxos__Access__0__Name, value: admin}
             - {name: CasPaxos__Access__0__Rights, value: "Write, Admin"}
-            - {name: CasPaxos__Access__0__Token, valueFrom: {secretKeyRef: {name: caspaxos, key: admin}}}
+            - {name: CasPaxos__Access__0__Token, valueFrom: {secretKeyRef: {name: "caspaxos", key: admin}}}
             - {name: CasPaxos__Access__1__Name, value: prometheus}
             - {name: CasPaxos__Access__1__Rights, value: Read}
             - {name: CasPaxos__Access__1__Prefix, value: prometheus/} # It needs no registers.
-            - {name: CasPaxos__Access__1__Token, valueFrom: {secretKeyRef: {name: caspaxos, key: prometheus}}}
+            - {name: CasPaxos__Access__1__Token, valueFrom: {secretKeyRef: {name: "caspaxos", key: prometheus}}}
             # For 'kubectl exec caspaxos-0 -- caspaxos …'. The command finds further members through these.
             - name: CASPAXOS_DIRECT
               value: >-
                 http://caspaxos-0.caspaxos-nodes:7070
                 http://caspaxos-1.caspaxos-nodes:7070
                 http://caspaxos-2.caspaxos-nodes:7070
-            - {name: CASPAXOS_SECRET, valueFrom: {secretKeyRef: {name: caspaxos, key: cluster}}}
-          # A node that waits for its init or for the others is alive, and must not be restarted.
+            - {name: CASPAXOS_SECRET, valueFrom: {secretKeyRef: {name: "caspaxos", key: cluster}}}
+            - {name: CasPaxos__Cluster__Node, value: "http://$(POD).caspaxos-nodes:7070"}
+            - {name: CasPaxos__Cluster__CanBeSpare, value: "true"}
+            - {name: CasPaxos__Cluster__DataDirectory, value: /var/lib/caspaxos/store}
+            - name: CasPaxos__Cluster__ClusterSecrets__1
+              valueFrom: {secretKeyRef: {name: "caspaxos", key: cluster-next, optional: true}}
+            - name: CasPaxos__Cluster__ClientSecrets__1
+              valueFrom: {secretKeyRef: {name: "caspaxos", key: client-next, optional: true}}
+            - {name: "Silo__Console", value: "true"}
+            - {name: "Silo__DrainTime", value: "00:00:05"}
+            - {name: "Silo__Prometheus", value: "true"}
+          # A silo that waits for its init or for the nodes is alive, and must not be restarted.
           livenessProbe:
-            httpGet: {path: /health/live, port: http}
+            httpGet: {path: /health/live, port: http, scheme: HTTP}
             timeoutSeconds: 5
             failureThreshold: 12
+            terminationGracePeriodSeconds: 10
           readinessProbe:
-            httpGet: {path: /health/ready, port: http}
+            httpGet: {path: /health/ready, port: http, scheme: HTTP}
             periodSeconds: 2
             timeoutSeconds: 5
           resources:
-            requests: {cpu: "1", memory: 1Gi}
-            limits: {memory: 2Gi}
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: "1"
+              memory: 1Gi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
