@@ -42,9 +42,8 @@ internal static class ProcessTree
     {
         try
         {
-            using var ps = Process.Start(
-                new ProcessStartInfo("/bin/ps", "-A -o pid= -o ppid=") { RedirectStandardOutput = true })!;
-            return [.. ps.StandardOutput.ReadToEnd().Split((char[])[' ', '\n'], StringSplitOptions.RemoveEmptyEntries)
+            var ps = Process.RunAndCaptureText("/bin/ps", ["-A", "-o", "pid=", "-o", "ppid="]);
+            return [.. ps.StandardOutput.Split((char[])[' ', '\n'], StringSplitOptions.RemoveEmptyEntries)
                 .Select(static number => int.Parse(number, CultureInfo.InvariantCulture)).Chunk(2)];
         }
         catch (Win32Exception)

@@ -11,6 +11,10 @@ internal static class ProcessLog
     /// Starts a program. On Windows, this process copies its output, and takes it along when it ends. Elsewhere, a
     /// shell opens the file, and the program replaces the shell.
     /// </summary>
+    /// <remarks>
+    /// A <see cref="ProcessStartInfo.StandardOutputHandle"/> would not do. .NET opens no file in the system's append
+    /// mode, so programs that share a log would overwrite each other.
+    /// </remarks>
     /// <param name="log">The file.</param>
     /// <param name="line">The program and its arguments.</param>
     /// <param name="prepare">Sets the environment, and the like.</param>
@@ -31,9 +35,9 @@ internal static class ProcessLog
             RedirectStandardOutput = true,
             RedirectStandardError = true,
             CreateNoWindow = true, // Otherwise closing our console would end it without an orderly stop.
+            KillOnParentExit = true,
         };
         prepare(start);
-        WindowsJob.Enclose();
         var file = new FileStream(
             log, FileMode.Append, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
         var process = Process.Start(start)!;

@@ -49,7 +49,7 @@ public sealed class BackupTests : IAsyncLifetime, IDisposable
         var cut = await ShellAsync(next, $"head -n 9 {file} | \"$@\"", "restore", "-", "--init");
         using var killed = CliProcess.Start(["restore", file, "--init", "--rate", "2", .. Direct(next)]);
         await Eventually.HoldsAsync(() => Task.FromResult(next.Log.Any(line => line.Contains("has begun a restore"))));
-        await killed.InterruptAsync();
+        killed.Interrupt();
         Ends(130, await killed.EndAsync());
         Assert.False(next.Started.IsCompleted);
         Ends(0, await ShellAsync(next, $"gzip < {file} | \"$@\"", "restore", "-", "--init"));
@@ -70,7 +70,7 @@ public sealed class BackupTests : IAsyncLifetime, IDisposable
         var file = _folder.PathOf("a.jsonl");
         using var slow = CliProcess.Start(["backup", file, "--rate", "2", .. Direct(application)]);
         await slow.SaidAsync("registers exported");
-        await slow.InterruptAsync();
+        slow.Interrupt();
         Ends(130, await slow.EndAsync());
         await PutAllAsync("after");
 

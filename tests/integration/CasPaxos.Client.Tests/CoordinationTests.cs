@@ -16,7 +16,7 @@ public sealed class CoordinationTests(PostgresFixture postgres, SiloFixture fixt
         Assert.Equal(2, (await fixture.Silo.RunAsync("lock", "cli/a", "--wait", "0", "--", "true")).ExitCode);
         Assert.Contains("Holder since", (await postgres.RunAsync("inspect", "coordination/locks/cli/a")).Text);
         Assert.Contains("10 min", (await postgres.RunAsync("session", "list")).Text);
-        await holder.InterruptAsync();
+        holder.Interrupt();
 
         var result = await holder.EndAsync().WaitAsync(TimeSpan.FromMinutes(3)); // Also waits for its child.
         Assert.Equal(42, result.ExitCode);
@@ -51,7 +51,7 @@ public sealed class CoordinationTests(PostgresFixture postgres, SiloFixture fixt
         var seen = await Eventually.ReachedAsync(
             () => postgres.RunAsync("elect", "cli/c", "--count", "1"), result => result.Line != "none");
 
-        await leader.InterruptAsync();
+        leader.Interrupt();
 
         Assert.Equal(seen.Line.Replace("\tada", "@cli/c"), (await leader.EndAsync()).Line);
         Assert.Equal("none", (await postgres.RunAsync("elect", "cli/c", "--count", "1")).Line);

@@ -127,7 +127,7 @@ public sealed class DirectFailureTests(PostgresFixture postgres)
         using var process = CliProcess.Start(["bench", "--seconds", "60", "--registers", "4", .. postgres.Direct]);
         await process.SaidAsync("op/s");
 
-        await process.InterruptAsync();
+        process.Interrupt();
         var result = await process.EndAsync();
 
         Assert.Equal(130, result.ExitCode);
@@ -170,14 +170,9 @@ public sealed class DirectFailureTests(PostgresFixture postgres)
     private static async Task<CliResult> ShellAsync(string line)
     {
         var program = Path.Combine(AppContext.BaseDirectory, "caspaxos-cli.dll");
-        var start = new ProcessStartInfo("sh", ["-c", $"caspaxos() {{ dotnet exec '{program}' \"$@\"; }}; {line}"])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        using var shell = Process.Start(start)!;
-        var (output, errors) = (shell.StandardOutput.ReadToEndAsync(), shell.StandardError.ReadToEndAsync());
-        await shell.WaitForExitAsync();
-        return new CliResult(shell.ExitCode, System.Text.Encoding.UTF8.GetBytes(await output), await errors);
+        var shell = await Process.RunAndCaptureTextAsync(
+            "sh", ["-c", $"caspaxos() {{ dotnet exec '{program}' \"$@\"; }}; {line}"]);
+        return new CliResult(
+            shell.ExitStatus.ExitCode, System.Text.Encoding.UTF8.GetBytes(shell.StandardOutput), shell.StandardError);
     }
 }

@@ -60,7 +60,7 @@ public sealed class MaintenanceTests(PostgresFixture postgres) : IDisposable
         string[] export = ["export", file, "--prefix", "resumed/"];
         using var slow = CliProcess.Start([.. export, "--rate", "2", .. postgres.Direct]);
         await slow.SaidAsync("registers exported");
-        await slow.InterruptAsync();
+        slow.Interrupt();
         var interrupted = await slow.EndAsync();
         await File.AppendAllTextAsync($"{file}.partial", "{\"key\":\"res");
         await PutAsync("resumed/0"); // The file has it already, so it is not read again.

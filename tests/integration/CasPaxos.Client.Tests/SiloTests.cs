@@ -181,7 +181,7 @@ public sealed class SiloTests(PostgresFixture postgres, SiloFixture fixture) : I
             await waiting.FeedAsync();
             waiting.CloseInput();
             await Task.Delay(TimeSpan.FromSeconds(1.5));
-            await waiting.InterruptAsync();
+            waiting.Interrupt();
             var interrupted = await waiting.EndAsync();
 
             Assert.True(put.ExitCode == 4, put.ToString());

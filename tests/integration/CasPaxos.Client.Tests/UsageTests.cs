@@ -176,7 +176,7 @@ public sealed class UsageTests
         using var process = CliProcess.Start(["put", "k", "--stdin"]);
         await process.FeedAsync();
 
-        await process.InterruptAsync();
+        process.Interrupt();
         var result = await process.EndAsync();
 
         Assert.Equal(130, result.ExitCode);

@@ -17,15 +17,8 @@ public sealed class AlertTests
         var isOptional = Environment.GetEnvironmentVariable("CI") is null;
         Skip.If(!File.Exists(Promtool) && isOptional, "apt-get install prometheus");
 
-        using var tool = Process.Start(
-            new ProcessStartInfo(Promtool, [command, "rules", Checkout.PathOf("deploy", file)])
-            {
-                RedirectStandardOutput = true,
-                RedirectStandardError = true,
-            })!;
-        var output = await Task.WhenAll(tool.StandardOutput.ReadToEndAsync(), tool.StandardError.ReadToEndAsync());
-        await tool.WaitForExitAsync();
+        var tool = await Process.RunAndCaptureTextAsync(Promtool, [command, "rules", Checkout.PathOf("deploy", file)]);
 
-        Assert.True(tool.ExitCode == 0, string.Concat(output));
+        Assert.True(tool.ExitStatus.ExitCode == 0, tool.StandardOutput + tool.StandardError);
     }
 }

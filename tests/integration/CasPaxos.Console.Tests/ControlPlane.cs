@@ -132,14 +132,9 @@ internal sealed class ControlPlane : IAsyncDisposable
 
     public async Task<(int ExitCode, string Output)> TryAsync(params string[] arguments)
     {
-        using var process = Process.Start(new ProcessStartInfo(Kubectl[0], [.. Kubectl[1..], .. arguments])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
-        var texts = await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
-        await process.WaitForExitAsync();
-        return (process.ExitCode, texts[process.ExitCode == 0 ? 0 : 1]);
+        var result = await Process.RunAndCaptureTextAsync(Kubectl[0], [.. Kubectl[1..], .. arguments]);
+        var exitCode = result.ExitStatus.ExitCode;
+        return (exitCode, exitCode == 0 ? result.StandardOutput : result.StandardError);
     }
 
     /// <summary>

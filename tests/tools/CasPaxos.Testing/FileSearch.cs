@@ -23,13 +23,10 @@ public static class FileSearch
         // A search fails if a running store deletes a temporary file meanwhile.
         for (var tries = 0; tries < TriesMax; tries++)
         {
-            using var grep = Process.Start(
-                new ProcessStartInfo("grep", ["-rlaF", "--", text, folder]) { RedirectStandardOutput = true })!;
-            var found = await grep.StandardOutput.ReadToEndAsync();
-            await grep.WaitForExitAsync();
-            if (grep.ExitCode <= 1)
+            var grep = await Process.RunAndCaptureTextAsync("grep", ["-rlaF", "--", text, folder]);
+            if (grep.ExitStatus.ExitCode <= 1)
             {
-                return found.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+                return grep.StandardOutput.Split('\n', StringSplitOptions.RemoveEmptyEntries);
             }
         }
 

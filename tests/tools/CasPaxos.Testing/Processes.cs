@@ -54,11 +54,8 @@ internal static class Processes
     /// <returns>True if its exit code was 0, and its output.</returns>
     public static async Task<(bool Succeeded, string Output)> TryRunAsync(ProcessStartInfo start)
     {
-        using var process = Process.Start(start)!;
-        var output = process.StandardOutput.ReadToEndAsync();
-        var errors = process.StandardError.ReadToEndAsync();
-        await process.WaitForExitAsync();
-        return (process.ExitCode == 0, await output + await errors);
+        var result = await Process.RunAndCaptureTextAsync(start);
+        return (result.ExitStatus.ExitCode == 0, result.StandardOutput + result.StandardError);
     }
 
     /// <summary>Runs a program until it ends.</summary>
@@ -73,16 +70,8 @@ internal static class Processes
     }
 
     /// <summary>Prepares the start of a system program as the current user.</summary>
-    public static ProcessStartInfo Command(string program, params ReadOnlySpan<string> arguments)
-    {
-        var start = new ProcessStartInfo(program) { RedirectStandardOutput = true, RedirectStandardError = true };
-        foreach (var argument in arguments)
-        {
-            start.ArgumentList.Add(argument);
-        }
-
-        return start;
-    }
+    public static ProcessStartInfo Command(string program, params ReadOnlySpan<string> arguments) =>
+        new(program, [.. arguments]) { RedirectStandardOutput = true, RedirectStandardError = true };
 
     /// <summary>
     /// Returns the ids of a process and of its current children. The first one is the process itself.
