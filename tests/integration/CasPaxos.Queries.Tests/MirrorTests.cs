@@ -102,7 +102,7 @@ public sealed class MirrorTests(ShopFixture fixture) : IDisposable
         await Cluster.Client.PutAsync(move.Subject.Key, move.Encode());
 
         var failure = await Record.ExceptionAsync(() => mirror.SaidAsync("the phase Done").WaitAsync(Limit));
-        await mirror.InterruptAsync();
+        mirror.Interrupt();
         await mirror.EndAsync();
         Assert.Null(failure);
     }

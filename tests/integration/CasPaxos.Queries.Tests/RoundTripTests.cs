@@ -43,7 +43,7 @@ public sealed class RoundTripTests(ShopFixture fixture, ITestOutputHelper output
         }
         finally
         {
-            await running.InterruptAsync();
+            running.Interrupt();
         }
 
         Assert.Equal(130, (await running.EndAsync()).ExitCode);
