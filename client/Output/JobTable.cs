@@ -29,7 +29,7 @@ internal static class JobTable
         }
 
         return table.Lines().Concat(silos.Where(static silo => silo.Jobs is null).Select(static silo =>
-            $"The jobs of {silo.Name ?? "one silo"} are not known. It has not answered, or a silo is older than 0.5."));
+            $"The jobs of {silo.Name ?? "one silo"} are not known, because it has not answered."));
     }
 
     /// <summary>Shows the views and projections after an empty line; nothing if there are none.</summary>
@@ -48,7 +48,7 @@ internal static class JobTable
 
     /// <summary>A caller without the right Admin can tell silos apart only by their slots.</summary>
     private static string NameOf(SiloStatusInfo silo) =>
-        silo.Name ?? (silo.Slot is { } slot ? Wording.Of($"slot {slot}") : "-");
+        silo.Name ?? (silo.Slot is { } slot ? $"replica {slot}" : "-");
 
     private static string ErrorOf(JobStatusInfo job) => job.LastError?.ReplaceLineEndings(" ") ?? "-";
 

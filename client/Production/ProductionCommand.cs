@@ -48,15 +48,15 @@ internal static class ProductionCommand
         {
             var result = $"{check.Result}";
             result = check.Remedy is null ? result.ToLowerInvariant() : result.ToUpperInvariant();
-            table.Add(check.Name, result, Wording.Of(check.Detail));
+            table.Add(check.Name, result, check.Detail);
             if (check.Remedy is not null)
             {
-                table.Add("", "", $"Remedy: {Wording.Of(check.Remedy)}");
+                table.Add("", "", $"Remedy: {check.Remedy}");
             }
 
             if (check.Note is not null)
             {
-                table.Add("", "", $"Note: {Wording.Of(check.Note)}");
+                table.Add("", "", $"Note: {check.Note}");
             }
         }
 
@@ -102,7 +102,7 @@ internal static class ProductionCommand
             var overview = await silos.OverviewAsync(stop);
             if (attempt == AttemptsMax
                 || (overview.Heals is not null && overview.Silos.All(static silo =>
-                    silo is { Ways: { } ways, Setup: not { Shared: not null, Degradations: null } }
+                    silo is { Ways: { } ways, Setup: not { Degradations: null } }
                     && ways.All(static way => way.Milliseconds is not null))))
             {
                 return overview;

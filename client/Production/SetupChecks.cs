@@ -29,7 +29,7 @@ internal static class SetupChecks
         }
 
         var plain = slots.Where(static slot => HasScheme(slot.Address, "http"))
-            .Select(static slot => $"slot {slot.Slot}").Concat(facts.UsesTls ? [] : ["the gateway"]);
+            .Select(static slot => $"replica {slot.Slot}").Concat(facts.UsesTls ? [] : ["the gateway"]);
         if (ClusterFacts.Join(", ", plain) is { } ports)
         {
             return Finding.Fail(
@@ -79,10 +79,7 @@ internal static class SetupChecks
         }
 
         return backups.Max(static backup => backup.Verified) is { } at
-            ? new(Verdict.Pass, $"The backup of {at:u} was read back and verified.")
-            {
-                Note = AgreementChecks.ExplainUnseen(facts, "backup settings"),
-            }
+            ? Finding.Pass($"The backup of {at:u} was read back and verified.")
             : Finding.Fail(
                 $"No recent backup is verified yet. {backups[0].Summary}",
                 "Repeat the check in a few minutes. If this lasts, look at the silos' log event 2788.");

@@ -35,8 +35,7 @@ internal static class GrowCommand
 
     public static Command Create() => CommandLineProgram.Of(
         "grow",
-        "Forms shards of spares, and gives each shard an equal share of the registers. Clients continue to work. " +
-        "Afterwards, no release before 0.4 can use the cluster.",
+        "Forms shards of spares, and gives each shard an equal share of the registers. Clients continue to work.",
         RunAsync,
         To,
         Rate,
@@ -53,8 +52,7 @@ internal static class GrowCommand
         var report = new ClusterReport(context.Printer);
         try
         {
-            void Note(string text) => context.Printer.Note(Wording.Of(text));
-            return await work(new(service.Admin, request, Note, report.Report, context.Token), report);
+            return await work(new(service.Admin, request, context.Printer.Note, report.Report, context.Token), report);
         }
         catch (OperationCanceledException) when (context.Token.IsCancellationRequested && !context.Get(DryRun))
         {
@@ -71,7 +69,7 @@ internal static class GrowCommand
             return context.Finish(
                 ExitCodes.Applied,
                 new { plan.Members, plan.Wanted, teams, obstacle = (plan.First as HealingStep.Warn)?.Why },
-                [.. plan.Describe().Select(Wording.Of), "Nothing was changed."]);
+                [.. plan.Describe(), "Nothing was changed."]);
         }
 
         report.Members(await plan.RunAsync());

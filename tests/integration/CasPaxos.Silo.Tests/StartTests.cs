@@ -160,7 +160,7 @@ public sealed class StartTests(SiloFixture silo)
         var settings = new Dictionary<string, string>
         {
             ["CasPaxos:AllowSharedServer"] = "true",
-            ["Silo:ClusteringConnectionString"] = server.ConnectionString("init_membership") + ";Multiplexing=false",
+            ["Silo:ClusteringConnectionString"] = server.ConnectionString("init_membership"),
             ["Silo:ClusteringDatabases:0"] = await server.CreateDatabaseAsync("init_registers"),
         };
         for (var slot = 0; slot < 3; slot++)
@@ -172,8 +172,8 @@ public sealed class StartTests(SiloFixture silo)
         var second = await RunAsync("init --resume", settings);
 
         Assert.Equal(0, first.ExitCode);
-        Assert.Contains("1 slots, 1 must promise, 1 must accept", first.Output, StringComparison.Ordinal);
-        Assert.Contains("3 slots, 2 must promise, 2 must accept", first.Output, StringComparison.Ordinal);
+        Assert.Contains("1 replicas, 1 must promise, 1 must accept", first.Output, StringComparison.Ordinal);
+        Assert.Contains("3 replicas, 2 must promise, 2 must accept", first.Output, StringComparison.Ordinal);
         Assert.Contains("Warning:", first.Output, StringComparison.Ordinal);
         Assert.Contains("/init_membership", first.Output, StringComparison.Ordinal);
         Assert.Equal(2, second.ExitCode);
