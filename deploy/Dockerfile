@@ -1,4 +1,4 @@
-# Build it in the root of the repository: docker build -f deploy/Dockerfile -t caspaxos-silo:0.8 .
+# Build it in the root of the repository: docker build -f deploy/Dockerfile -t caspaxos-silo:0.9 .
 FROM mcr.microsoft.com/dotnet/sdk:11.0 AS build
 WORKDIR /source
 COPY . .

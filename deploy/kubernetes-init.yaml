@@ -19,7 +19,7 @@ spec:
         seccompProfile: {"type":"RuntimeDefault"}
       containers:
         - name: init
-          image: caspaxos-silo:0.8
+          image: caspaxos-silo:0.9
           command: ["caspaxos","init","--resume","--wait","600"]
           env:
             - name: CASPAXOS_DIRECT

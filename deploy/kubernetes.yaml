@@ -80,7 +80,7 @@ spec:
         seccompProfile: {"type":"RuntimeDefault"}
       containers:
         - name: silo
-          image: caspaxos-silo:0.8
+          image: caspaxos-silo:0.9
           ports:
             - {name: node, containerPort: 7070}
             - {name: http, containerPort: 8080}

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Diagnostics;
 using CasPaxos.Orleans;
-using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Expiry;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Erasing;

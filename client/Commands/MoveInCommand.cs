@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using CasPaxos.Orleans;
-using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Orleans.Moving;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Roots;

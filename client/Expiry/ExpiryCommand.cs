@@ -1,5 +1,5 @@
 using System.CommandLine;
-using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Expiry;
 using static CasPaxos.Orleans.Admin.ExpiryControl;
 
 namespace CasPaxos.Client;

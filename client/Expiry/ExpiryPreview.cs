@@ -1,5 +1,5 @@
 using System.CommandLine;
-using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Expiry;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Orleans.Validation;
 using CasPaxos.Registers;

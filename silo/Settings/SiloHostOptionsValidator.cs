@@ -1,6 +1,5 @@
 using System.Net;
 using CasPaxos.AdoNet;
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Postgres;
 using CasPaxos.Registers.Databases;
 using Microsoft.Extensions.Options;

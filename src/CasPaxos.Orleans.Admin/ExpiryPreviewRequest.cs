@@ -1,4 +1,4 @@
-using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Expiry;
 
 namespace CasPaxos.Orleans.Admin;
 

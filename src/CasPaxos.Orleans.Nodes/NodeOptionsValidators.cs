@@ -1,6 +1,5 @@
 using CasPaxos.Grpc;
 using CasPaxos.Orleans.Connections;
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Slots;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;

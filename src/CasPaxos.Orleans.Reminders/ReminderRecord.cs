@@ -1,5 +1,4 @@
 using System.Text.Json;
-using CasPaxos.Orleans.Direct;
 
 namespace CasPaxos.Orleans;
 

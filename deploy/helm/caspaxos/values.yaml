@@ -5,7 +5,7 @@ name: ""
 
 image:
   repository: caspaxos-silo
-  tag: "0.8"
+  tag: "0.9"
   # Always, IfNotPresent or Never. Default: that of Kubernetes.
   pullPolicy: ""
 imagePullSecrets: []

@@ -1,4 +1,4 @@
-using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Orleans.Moving;
 using CasPaxos.Registers;
 
 namespace CasPaxos.Orleans.Admin;

@@ -1,5 +1,5 @@
 using CasPaxos.Logs.Formats;
-using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Orleans.Moving;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Orleans.Streaming;
 using CasPaxos.Registers.Maintenance;

@@ -1,4 +1,4 @@
-using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Expiry;
 using CasPaxos.Registers;
 
 namespace CasPaxos.Orleans.Admin;

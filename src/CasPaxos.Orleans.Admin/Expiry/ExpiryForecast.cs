@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Expiry;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using CasPaxos.Orleans.Admin;
-using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Orleans.Moving;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 using CasPaxos.Orleans.Admin;
-using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Orleans.Moving;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Roots;
 using CasPaxos.Roots;

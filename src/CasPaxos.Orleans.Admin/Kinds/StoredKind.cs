@@ -1,5 +1,5 @@
 using CasPaxos.Logs;
-using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Orleans.Moving;
 
 namespace CasPaxos.Orleans.Storage;
 

@@ -1,5 +1,5 @@
-using CasPaxos.Orleans.Direct.Moving;
-using CasPaxos.Orleans.Direct.Transactions;
+using CasPaxos.Orleans.Guarding;
+using CasPaxos.Orleans.Moving;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers.Maintenance;
 

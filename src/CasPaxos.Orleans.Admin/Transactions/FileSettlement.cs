@@ -1,5 +1,5 @@
 using CasPaxos.Increments;
-using CasPaxos.Orleans.Direct.Transactions;
+using CasPaxos.Orleans.Guarding;
 using CasPaxos.Registers.Backups;
 using CasPaxos.Registers.Maintenance;
 

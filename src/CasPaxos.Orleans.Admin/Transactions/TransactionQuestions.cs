@@ -1,5 +1,5 @@
-using CasPaxos.Orleans.Direct.Expiry;
-using CasPaxos.Orleans.Direct.Transactions;
+using CasPaxos.Orleans.Expiry;
+using CasPaxos.Orleans.Guarding;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;

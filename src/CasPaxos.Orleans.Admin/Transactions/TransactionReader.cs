@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
-using CasPaxos.Orleans.Direct.Transactions;
+using CasPaxos.Orleans.Guarding;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 

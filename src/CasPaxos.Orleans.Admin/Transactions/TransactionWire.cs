@@ -1,7 +1,7 @@
 using System.Numerics;
 using System.Text;
 using System.Text.Json.Nodes;
-using CasPaxos.Orleans.Direct.Transactions;
+using CasPaxos.Orleans.Guarding;
 using CasPaxos.Orleans.Storage;
 
 namespace CasPaxos.Orleans.Admin;

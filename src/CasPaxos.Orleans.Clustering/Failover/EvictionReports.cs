@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using CasPaxos.Orleans.Direct;
 using Microsoft.Extensions.Logging;
 
 namespace CasPaxos.Orleans.Failover;

@@ -1,5 +1,5 @@
 using CasPaxos.Orleans.Access;
-using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Expiry;
 using CasPaxos.Registers;
 
 namespace CasPaxos.Orleans.Web.Pages;

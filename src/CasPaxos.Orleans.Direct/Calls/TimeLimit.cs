@@ -1,4 +1,3 @@
-using CasPaxos.Orleans.Direct.Moving;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Proposers;
 
@@ -37,5 +36,11 @@ internal readonly record struct TimeLimit(TimeSpan? Fixed)
     /// application, because those may use their timeout as a time.
     /// </summary>
     private static bool SeesQuorum(IRegisterClient client) =>
-        client is HostedRegisters || (client is AdmittedRegisters gated && SeesQuorum(gated.Inner));
+        client is HostedRegisters || (client is IGatedRegisters gated && SeesQuorum(gated.Ungated));
+}
+
+/// <summary>Registers that only hold calls back before they pass them on, with their timeouts.</summary>
+internal interface IGatedRegisters
+{
+    IRegisterClient Ungated { get; }
 }

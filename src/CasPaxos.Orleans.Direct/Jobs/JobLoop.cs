@@ -1,4 +1,3 @@
-using CasPaxos.Orleans.Direct.Moving;
 using Microsoft.Extensions.Logging;
 
 namespace CasPaxos.Orleans.Direct;
@@ -156,7 +155,7 @@ internal sealed partial class JobLoop(
         }
 
         var wasJustLogged = _loggedAt is { } at && time.GetElapsedTime(at) < Retry;
-        if (wasJustLogged || (MoveGate.IsOutage(failure) && !job.LogsOutages))
+        if (wasJustLogged || (Outages.IsOutage(failure) && !job.LogsOutages))
         {
             return;
         }

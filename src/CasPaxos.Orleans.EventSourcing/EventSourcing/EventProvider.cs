@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Reflection;
 using CasPaxos.Logs;
+using CasPaxos.Orleans.Clocks;
 using CasPaxos.Orleans.Direct;
-using CasPaxos.Orleans.Direct.Clocks;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;

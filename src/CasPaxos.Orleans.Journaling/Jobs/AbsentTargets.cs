@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Filters;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;

@@ -1,6 +1,6 @@
 using System.Reflection;
-using CasPaxos.Orleans.Direct.Transactions;
 using CasPaxos.Orleans.EventSourcing;
+using CasPaxos.Orleans.Guarding;
 using CasPaxos.Orleans.Rehearsing;
 using CasPaxos.Orleans.Storage;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,6 +1,6 @@
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Direct;
-using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Orleans.Moving;
 using CasPaxos.Orleans.Validation;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;

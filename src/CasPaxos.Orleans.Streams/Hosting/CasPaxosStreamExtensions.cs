@@ -1,5 +1,4 @@
 using CasPaxos.Orleans;
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Rehearsing;
 using CasPaxos.Orleans.Streaming;
 using CasPaxos.Orleans.Validation;

@@ -1,5 +1,4 @@
 using CasPaxos.Logs.Formats;
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers.Backups;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;

@@ -1,5 +1,4 @@
 using CasPaxos.Orleans.Access;
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Filters;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.CodeGeneration;

@@ -1,5 +1,5 @@
+using CasPaxos.Orleans.Clocks;
 using CasPaxos.Orleans.Direct;
-using CasPaxos.Orleans.Direct.Clocks;
 using CasPaxos.Orleans.Service;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;

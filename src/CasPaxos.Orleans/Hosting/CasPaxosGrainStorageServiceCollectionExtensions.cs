@@ -1,10 +1,11 @@
+using CasPaxos.Orleans;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Backups;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Rehearsing;
-using CasPaxos.Orleans.Validation;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Orleans.Storage.Expiring;
+using CasPaxos.Orleans.Validation;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;

@@ -7,7 +7,7 @@ using CasPaxos.Orleans.Backups;
 using CasPaxos.Orleans.Connections;
 using CasPaxos.Orleans.Coordinating;
 using CasPaxos.Orleans.Direct;
-using CasPaxos.Orleans.Direct.Transactions;
+using CasPaxos.Orleans.Guarding;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Hosting;
 using CasPaxos.Orleans.Placement;

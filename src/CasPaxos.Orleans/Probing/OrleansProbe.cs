@@ -1,5 +1,4 @@
-using CasPaxos.Orleans.Direct;
-using CasPaxos.Orleans.Direct.Transactions;
+using CasPaxos.Orleans.Guarding;
 using CasPaxos.Orleans.Storage;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;

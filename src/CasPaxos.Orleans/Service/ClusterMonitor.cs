@@ -2,7 +2,7 @@ using System.Diagnostics;
 using CasPaxos.Orleans.Acceptors;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Backups;
-using CasPaxos.Orleans.Direct.Clocks;
+using CasPaxos.Orleans.Clocks;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Overviews;
 using CasPaxos.Partitions;
@@ -42,7 +42,7 @@ internal sealed class ClusterMonitor(
     Direct.JobRunner jobs,
     IClusterMembershipService membership,
     ILocalSiloDetails self,
-    Direct.EvictionHistory? evictions = null)
+    EvictionHistory? evictions = null)
 {
     // For admins, the lag of a small cluster is measured anew. Otherwise it is that of the background verification.
     private const int SmallRows = 5000;

@@ -1,4 +1,4 @@
-using CasPaxos.Orleans.Direct.Clocks;
+using CasPaxos.Orleans.Clocks;
 
 namespace CasPaxos.Orleans.Service;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using CasPaxos.Orleans.Acceptors;
-using CasPaxos.Orleans.Direct.Clocks;
+using CasPaxos.Orleans.Clocks;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Placement;
 using CasPaxos.Registers.Maintenance;

@@ -5,7 +5,6 @@ using System.Security.Cryptography;
 using System.Text;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Backups;
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Overviews;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Orleans.Validation;

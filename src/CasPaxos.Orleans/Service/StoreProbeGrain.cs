@@ -1,5 +1,5 @@
+using CasPaxos.Orleans.Clocks;
 using CasPaxos.Orleans.Direct;
-using CasPaxos.Orleans.Direct.Clocks;
 using CasPaxos.Orleans.Placement;
 using CasPaxos.Registers.Maintenance;
 using Microsoft.Extensions.DependencyInjection;

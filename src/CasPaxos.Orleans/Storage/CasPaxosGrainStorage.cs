@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using CasPaxos.Changes;
-using CasPaxos.Orleans.Direct.Transactions;
+using CasPaxos.Orleans.Guarding;
 using CasPaxos.Orleans.Storage.Expiring;
 using CasPaxos.Proposers;
 using CasPaxos.Registers;

@@ -1,6 +1,5 @@
 using CasPaxos.Orleans.Access;
-using CasPaxos.Orleans.Direct;
-using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Orleans.Moving;
 using CasPaxos.Orleans.Storage.Expiring;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;

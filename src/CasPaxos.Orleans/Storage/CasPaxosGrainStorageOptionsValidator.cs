@@ -1,4 +1,3 @@
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Storage.Expiring;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Expiry;
 using CasPaxos.Orleans.Storage.Expiring;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Roots;

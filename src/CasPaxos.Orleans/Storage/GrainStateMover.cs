@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using CasPaxos.Orleans.Direct;
-using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Orleans.Moving;
 using Microsoft.Extensions.Logging;
 using static CasPaxos.Orleans.OrleansInternals;
 

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Orleans.Moving;
 using Microsoft.Extensions.Logging;
 
 namespace CasPaxos.Orleans.Storage;

@@ -1,5 +1,6 @@
-using CasPaxos.Orleans.Direct.Moving;
-using CasPaxos.Orleans.Direct.Transactions;
+using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Guarding;
+using CasPaxos.Orleans.Moving;
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
 
@@ -136,7 +137,7 @@ internal sealed class MovingGrainStorage(
             {
                 await proof.RequireWriteAsync(call.StateName, call.Grain, clear ? default : state.State);
             }
-            catch (Exception failure) when (MoveGate.IsOutage(failure))
+            catch (Exception failure) when (Outages.IsOutage(failure))
             {
                 throw Unavailable(call, failure);
             }
@@ -227,7 +228,7 @@ internal sealed class MovingGrainStorage(
             await (isOfJob && AreSame(seen, found) ? ClearIfForgottenAsync(call, found) : Task.CompletedTask);
             return null;
         }
-        catch (Exception failure) when (MoveGate.IsOutage(failure))
+        catch (Exception failure) when (Outages.IsOutage(failure))
         {
             throw Unavailable(call, failure); // A copy changes no state.
         }
@@ -250,7 +251,7 @@ internal sealed class MovingGrainStorage(
         {
             return await gate.HasMovedAsync(call.Token);
         }
-        catch (Exception failure) when (MoveGate.IsOutage(failure))
+        catch (Exception failure) when (Outages.IsOutage(failure))
         {
             throw Unavailable(call, failure);
         }
@@ -262,7 +263,7 @@ internal sealed class MovingGrainStorage(
         {
             return await gate.IsForgottenAsync(call.Grain, call.Token);
         }
-        catch (Exception failure) when (MoveGate.IsOutage(failure))
+        catch (Exception failure) when (Outages.IsOutage(failure))
         {
             throw Unavailable(call, failure);
         }

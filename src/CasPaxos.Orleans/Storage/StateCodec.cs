@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Expiry;
 using CasPaxos.Orleans.Rehearsing;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Roots;

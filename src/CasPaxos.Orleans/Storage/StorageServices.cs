@@ -1,5 +1,5 @@
 using CasPaxos.Orleans.Direct;
-using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Orleans.Moving;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;

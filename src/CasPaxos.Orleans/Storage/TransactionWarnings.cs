@@ -1,4 +1,4 @@
-using CasPaxos.Orleans.Direct.Transactions;
+using CasPaxos.Orleans.Guarding;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;

@@ -40,7 +40,7 @@ public sealed class DatabaseApplicationTests : IAsyncLifetime, IDisposable
         using var host = await StartAsync(await InitializeAsync("shop"), await InitializeAsync("other"));
 
         Assert.Contains("Default", Assert.Single(_log.Messages, text => text.Contains("does not cover")));
-        var storage = host.Services.GetRequiredService<Orleans.Direct.ProviderHosts>().Hosts.First().View.Configuration;
+        var storage = host.Services.GetRequiredService<Orleans.ProviderHosts>().Hosts.First().View.Configuration;
         Assert.Contains(
             new("Databases:grain storage Default", $"the cluster {storage.ClusterId}"),
             host.Services.GetRequiredService<Orleans.Service.SharedSettings>().List());

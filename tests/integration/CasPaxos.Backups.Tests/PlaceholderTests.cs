@@ -1,7 +1,7 @@
 using CasPaxos.Logs;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Admin;
-using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Orleans.Moving;
 using CasPaxos.Orleans.Streaming;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;

@@ -44,6 +44,7 @@ public sealed partial class ProgramTests(ProgramDatabases databases) : IClassFix
         ["Silo start {"] = ("Silo start 1", "Silo start 2"),
         ["The till says"] = ("", ""), // Only as a client.
         ["Visit {"] = ("Visit 1", "Visit 2"),
+        ["Ada has no basket."] = ("Ada has no basket.", "Ada has no basket."),
         ["\"added\""] = ("added", "added"),
         ["\"promised\""] = ("promised", "promised"),
     };

@@ -1,5 +1,5 @@
 using System.Net;
-using CasPaxos.Orleans.Direct.Clocks;
+using CasPaxos.Orleans.Clocks;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Service;
 using CasPaxos.Testing;

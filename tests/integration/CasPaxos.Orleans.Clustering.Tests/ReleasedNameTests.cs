@@ -1,4 +1,3 @@
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Failover;
 
 namespace CasPaxos.Orleans.Clustering.Tests;

@@ -1,4 +1,4 @@
-using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Expiry;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Orleans.Storage.Expiring;
 using CasPaxos.Registers;

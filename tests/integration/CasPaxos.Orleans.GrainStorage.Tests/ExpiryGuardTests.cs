@@ -1,5 +1,5 @@
 using CasPaxos.Changes;
-using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Expiry;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Orleans.Storage.Expiring;
 using CasPaxos.Registers;

@@ -1,4 +1,4 @@
-using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Orleans.Moving;
 using CasPaxos.Testing;
 using static CasPaxos.Orleans.MovePhase;
 

@@ -1,6 +1,6 @@
 using CasPaxos.Orleans.Admin;
-using CasPaxos.Orleans.Direct.Transactions;
 using CasPaxos.Orleans.GrainStorage.Tests.Transactions;
+using CasPaxos.Orleans.Guarding;
 using CasPaxos.Orleans.Storage;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;

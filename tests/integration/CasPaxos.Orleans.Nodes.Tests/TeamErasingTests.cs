@@ -1,6 +1,6 @@
 using CasPaxos.Grpc;
 using CasPaxos.Orleans.Direct;
-using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Expiry;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Partitions;
 using CasPaxos.Registers;

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Streaming;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,4 +1,3 @@
-using CasPaxos.Orleans.Direct;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.Streams;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Testing.Clocks;
 using Orleans.Metadata;
 

@@ -1,4 +1,3 @@
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Nodes.Tests.Upgrading;
 using CasPaxos.Registers;
 using CasPaxos.Testing;

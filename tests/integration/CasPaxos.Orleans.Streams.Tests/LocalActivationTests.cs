@@ -1,4 +1,3 @@
-using CasPaxos.Orleans.Direct;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace CasPaxos.Orleans.Streams.Tests;

@@ -1,8 +1,8 @@
 using System.Text;
 using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Direct;
-using CasPaxos.Orleans.Direct.Moving;
 using CasPaxos.Orleans.Mirroring;
+using CasPaxos.Orleans.Moving;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Following;

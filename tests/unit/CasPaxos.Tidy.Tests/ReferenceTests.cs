@@ -27,14 +27,14 @@ public sealed class ReferenceTests
             "CasPaxos.Logs",
             "CasPaxos.Orleans.Abstractions",
             "CasPaxos.Orleans.Admin",
-            "CasPaxos.Orleans.Direct",
+            "CasPaxos.Orleans.ProviderSupport",
             "CasPaxos.Postgres",
             "Microsoft.Orleans.Connections.Security",
             "Microsoft.Orleans.Server",
         ],
-        ["CasPaxos.Orleans.Admin"] = ["CasPaxos.Logs", "CasPaxos.Orleans.Direct", "Microsoft.Orleans.Sdk"],
+        ["CasPaxos.Orleans.Admin"] = ["CasPaxos.Logs", "CasPaxos.Orleans.ProviderSupport", "Microsoft.Orleans.Sdk"],
         ["CasPaxos.Orleans.Clustering"] =
-            ["CasPaxos.Orleans.Direct", "Microsoft.Orleans.Runtime", "Microsoft.Orleans.Sdk"],
+            ["CasPaxos.Orleans.ProviderSupport", "Microsoft.Orleans.Runtime", "Microsoft.Orleans.Sdk"],
         ["CasPaxos.Orleans.Console"] = ["CasPaxos.Orleans"],
         ["CasPaxos.Logs"] = ["CasPaxos.Coordination"],
         ["CasPaxos.Orleans.Streams"] =
@@ -57,12 +57,14 @@ public sealed class ReferenceTests
         ["CasPaxos.Orleans.Direct"] =
         [
             "CasPaxos.AdoNet", "CasPaxos.Orleans.Abstractions", "CasPaxos.Postgres", "Microsoft.Orleans.Runtime",
-            "Microsoft.Orleans.Sdk", "Microsoft.Orleans.Transactions",
+            "Microsoft.Orleans.Sdk",
         ],
-        ["CasPaxos.Orleans.Reminders"] =
-            ["CasPaxos.Orleans.Direct", "Microsoft.Orleans.Reminders", "Microsoft.Orleans.Sdk"],
-        ["CasPaxos.Orleans.GrainDirectory"] =
+        ["CasPaxos.Orleans.ProviderSupport"] =
             ["CasPaxos.Orleans.Direct", "Microsoft.Orleans.Runtime", "Microsoft.Orleans.Sdk"],
+        ["CasPaxos.Orleans.Reminders"] =
+            ["CasPaxos.Orleans.ProviderSupport", "Microsoft.Orleans.Reminders", "Microsoft.Orleans.Sdk"],
+        ["CasPaxos.Orleans.GrainDirectory"] =
+            ["CasPaxos.Orleans.ProviderSupport", "Microsoft.Orleans.Runtime", "Microsoft.Orleans.Sdk"],
         ["CasPaxos.Orleans.Nodes"] =
         [
             "CasPaxos.Grpc",

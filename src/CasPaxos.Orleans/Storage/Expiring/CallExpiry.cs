@@ -1,5 +1,5 @@
 using CasPaxos.Changes;
-using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Expiry;
 using CasPaxos.Roots;
 
 namespace CasPaxos.Orleans.Storage.Expiring;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Reflection;
-using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Expiry;
 using CasPaxos.Orleans.Rehearsing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;

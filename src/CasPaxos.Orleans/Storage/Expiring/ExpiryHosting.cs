@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using CasPaxos.Orleans.Direct;
-using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Expiry;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Partitions;
 using CasPaxos.Registers;

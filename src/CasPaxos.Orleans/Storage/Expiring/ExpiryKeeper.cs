@@ -1,6 +1,6 @@
 using CasPaxos.Orleans.Direct;
-using CasPaxos.Orleans.Direct.Expiry;
-using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Orleans.Expiry;
+using CasPaxos.Orleans.Moving;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 
@@ -125,7 +125,7 @@ internal sealed class ExpiryKeeper(
                 new(settings.DataPrefix) { After = behind, Limit = 1, IsProbe = true }, cancellationToken);
             return true;
         }
-        catch (Exception failure) when (MoveGate.IsOutage(failure) || failure is AcceptorUnavailableException)
+        catch (Exception failure) when (Outages.IsOutage(failure) || failure is AcceptorUnavailableException)
         {
             return false;
         }

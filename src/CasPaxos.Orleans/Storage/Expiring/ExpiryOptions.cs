@@ -1,4 +1,4 @@
-using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Expiry;
 using Microsoft.Extensions.Options;
 
 namespace CasPaxos.Orleans.Storage.Expiring;

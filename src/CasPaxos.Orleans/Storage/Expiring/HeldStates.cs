@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Expiry;
 
 namespace CasPaxos.Orleans.Storage.Expiring;
 

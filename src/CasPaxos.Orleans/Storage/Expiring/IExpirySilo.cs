@@ -1,5 +1,5 @@
 using CasPaxos.Orleans.Direct;
-using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Expiry;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 

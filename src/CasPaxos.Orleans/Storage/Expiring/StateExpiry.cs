@@ -1,7 +1,8 @@
 using System.Collections.Concurrent;
 using CasPaxos.Changes;
-using CasPaxos.Orleans.Direct.Expiry;
-using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Expiry;
+using CasPaxos.Orleans.Moving;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Roots;
 using CasPaxos.Roots;
@@ -84,7 +85,7 @@ internal sealed class StateExpiry(
             _ = keeper.Last ?? await keeper.ReadAsync(cancellationToken);
             return null;
         }
-        catch (Exception failure) when (MoveGate.IsOutage(failure))
+        catch (Exception failure) when (Outages.IsOutage(failure))
         {
             return new($"The clock of expiry cannot be read. {failure.Message}");
         }

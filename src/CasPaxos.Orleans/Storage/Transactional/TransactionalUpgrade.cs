@@ -1,4 +1,4 @@
-using CasPaxos.Orleans.Direct.Transactions;
+using CasPaxos.Orleans.Guarding;
 
 namespace CasPaxos.Orleans.Storage;
 

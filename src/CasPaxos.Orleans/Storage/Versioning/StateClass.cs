@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Reflection;
-using CasPaxos.Orleans.Direct.Transactions;
+using CasPaxos.Orleans.Guarding;
 
 namespace CasPaxos.Orleans.Storage;
 

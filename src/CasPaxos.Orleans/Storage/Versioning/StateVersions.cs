@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using CasPaxos.Orleans.Direct.Transactions;
+using CasPaxos.Orleans.Guarding;
 
 namespace CasPaxos.Orleans.Storage;
 

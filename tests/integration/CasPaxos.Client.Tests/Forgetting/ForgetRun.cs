@@ -1,7 +1,7 @@
 using CasPaxos.Changes;
 using CasPaxos.Journals.Tests.Simulated;
-using CasPaxos.Orleans.Direct.Moving;
 using CasPaxos.Orleans.Forgetting;
+using CasPaxos.Orleans.Moving;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Roots;

@@ -2,7 +2,7 @@ using CasPaxos.Changes;
 using CasPaxos.Journals.Tests.Simulated;
 using CasPaxos.Logs.Formats;
 using CasPaxos.Orleans.Admin;
-using CasPaxos.Orleans.Direct.Moving;
+using CasPaxos.Orleans.Moving;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Simulation;

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using CasPaxos.Changes;
-using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Expiry;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Roots;

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using CasPaxos.Orleans.Direct;
-using CasPaxos.Orleans.Direct.Expiry;
+using CasPaxos.Orleans.Expiry;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Orleans.Storage.Expiring;
 using CasPaxos.Simulation;

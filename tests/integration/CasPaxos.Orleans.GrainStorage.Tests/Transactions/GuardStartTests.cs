@@ -1,4 +1,3 @@
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Overviews;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Testing;

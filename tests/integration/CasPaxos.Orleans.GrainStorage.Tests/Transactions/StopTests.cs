@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Direct.Transactions;
+using CasPaxos.Orleans.Guarding;
 using CasPaxos.Simulation;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;

@@ -1,4 +1,3 @@
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Failover;
 using CasPaxos.Orleans.Overviews;
 using CasPaxos.Testing;

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Failover;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using CasPaxos.Orleans.Direct;
 using Orleans.Metadata;
 
 namespace CasPaxos.Orleans.Nodes.Tests.Upgrading;

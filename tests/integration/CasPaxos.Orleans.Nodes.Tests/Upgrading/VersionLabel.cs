@@ -1,4 +1,3 @@
-using CasPaxos.Orleans.Direct;
 using Orleans.Metadata;
 
 namespace CasPaxos.Orleans.Nodes.Tests.Upgrading;

@@ -1,0 +1,174 @@
+using CasPaxos.Acceptors;
+using CasPaxos.Orleans.Direct;
+using CasPaxos.Partitions;
+using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Membership;
+using CasPaxos.Registers.Slots;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Logging;
+
+namespace CasPaxos.Orleans;
+
+/// <summary>
+/// Answers each <see cref="RollCall"/> for this silo: for its register service, and for the providers that have
+/// connections of their own.
+/// </summary>
+internal sealed partial class RollCallJob(IServiceProvider services, ILogger<RollCallJob> logger)
+    : ILifecycleParticipant<ISiloLifecycle>
+{
+    /// <summary>After this time, the silo tells the command that it is still trying.</summary>
+    private static readonly TimeSpan QuietMax = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan PeekMax = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>The ballot of the question that each store had when it was last read.</summary>
+    private readonly Dictionary<Guid, Ballot> _seen = [];
+
+    /// <summary>The last question that was answered, by the id of the cluster.</summary>
+    private readonly Dictionary<Guid, Guid> _answered = [];
+
+    private int _turn;
+
+    public static void AddTo(IServiceCollection services)
+    {
+        JobRunner.AddTo(services);
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, RollCallJob>());
+    }
+
+    public void Participate(ISiloLifecycle lifecycle) =>
+        JobRunner.Of(services).Add(lifecycle, new("replica check", RollCall.Interval, RunAsync));
+
+    private static async Task<Objection?> FindObjectionAsync(
+        string silo, RollCallQuestion question, Configuration current, List<RegisterHost> hosts, CancellationToken stop)
+    {
+        var objections = await Task.WhenAll(hosts.Select(
+            host => RollCallTrial.FindObjectionAsync(silo, question, host.Use(current), host.FindNewMember, stop)));
+        return objections.OfType<Objection>().MinBy(static one => one.KeepsQuorum);
+    }
+
+    private async Task RunAsync(CancellationToken stop)
+    {
+        var hosts = services.GetServices<RegisterHost>().Concat(services.GetService<ProviderHosts>()?.Hosts ?? []);
+        _turn = (_turn + 1) & int.MaxValue;
+        foreach (var cluster in hosts.Where(static host => host.IsOpen)
+            .GroupBy(static host => host.View.Configuration.ClusterId))
+        {
+            if (await PeekAsync(cluster.First().View, stop) is var (store, ballot))
+            {
+                await AnswerAsync([.. cluster], stop);
+                _seen[store] = ballot;
+            }
+        }
+    }
+
+    /// <summary>
+    /// Looks for a new question in one store, another one each time. A read by a quorum would cost an idle cluster
+    /// more, and a commit in each grain storage.
+    /// </summary>
+    /// <returns>Null if there is no reason to read the register.</returns>
+    private async Task<(Guid Store, Ballot Ballot)?> PeekAsync(SlotView view, CancellationToken stop)
+    {
+        var slots = view.Configuration.For(RollCallQuestion.Key).All.Intersect(view.Listing).ToList();
+        AcceptorCall[] read = [new(RollCallQuestion.Key, new AcceptorRequest.Read(view.Configuration.Epoch))];
+        for (var i = 0; i < slots.Count; i++)
+        {
+            var store = view.Slots[slots[((_turn % slots.Count) + i) % slots.Count]]!;
+            var seen = _seen.GetValueOrDefault(store.Incarnation);
+            switch (await TryAskAsync(store, read, stop))
+            {
+                case AcceptorReply.Report report:
+                    return report.AcceptedBallot == seen ? null : (store.Incarnation, report.AcceptedBallot);
+                case AcceptorReply.Fenced:
+                    return (store.Incarnation, seen); // The read finds the newer configuration.
+            }
+        }
+
+        return null;
+    }
+
+    private static async Task<AcceptorReply?> TryAskAsync(OpenedSlot store, AcceptorCall[] read, CancellationToken stop)
+    {
+        try
+        {
+            // Not cancelled, because a connection that is made late can serve the next request.
+            var replies = store.Acceptor.AskAsync(read, stop);
+            replies.Ignore();
+            return (await replies.WaitAsync(PeekMax, stop))[0];
+        }
+        catch (Exception failure) when (failure is AcceptorUnavailableException or TimeoutException)
+        {
+            return null;
+        }
+    }
+
+    private async Task AnswerAsync(List<RegisterHost> hosts, CancellationToken stop)
+    {
+        var (registers, time) = (hosts[0].Registers.Client, TimeProvider.System);
+        var record = RollCallQuestion.In(registers);
+        var (question, _) = await record.ReadAsync(stop);
+        var (current, began) = (registers.Configuration, time.GetTimestamp());
+        if (question is null || question.Epoch != current.Epoch || question.Until < time.GetUtcNow()
+            || question.Id == _answered.GetValueOrDefault(current.ClusterId))
+        {
+            return;
+        }
+
+        var own = services.GetRequiredService<ILocalSiloDetails>();
+        var silo = $"{own.Name} at {own.SiloAddress.Endpoint}";
+        var trial = FindObjectionAsync(silo, question, current, hosts, stop);
+        var mayObject = await Task.WhenAny(trial, Task.Delay(QuietMax, stop)) != trial;
+        if (mayObject)
+        {
+            await TellAsync(new Objection(silo, Problem: null));
+        }
+
+        while (await OutcomeAsync() is { } objection)
+        {
+            mayObject = true;
+            if (!await TellAsync(objection) || objection.KeepsQuorum
+                || time.GetElapsedTime(began) >= RollCall.PatienceDefault)
+            {
+                LogObjection(objection.Problem!);
+                _answered[current.ClusterId] = question.Id;
+                return;
+            }
+
+            await Task.Delay(RollCall.Interval, stop);
+            trial = FindObjectionAsync(silo, question, current, hosts, stop);
+        }
+
+        if (mayObject)
+        {
+            await TellAsync(objection: null);
+        }
+
+        _answered[current.ClusterId] = question.Id;
+
+        // An operator who repeats an interrupted command asks a new question, which must not pass by silence.
+        async Task<Objection?> OutcomeAsync()
+        {
+            while (await Task.WhenAny(trial, Task.Delay(QuietMax, stop)) != trial && !stop.IsCancellationRequested)
+            {
+                if (await record.ReadAsync(stop) is ({ } found, _) && found.Id != question.Id && found.IsLike(question))
+                {
+                    question = found;
+                    mayObject |= await TellAsync(new Objection(silo, Problem: null));
+                }
+            }
+
+            return await trial;
+        }
+
+        async Task<bool> TellAsync(Objection? objection)
+        {
+            var isOpen = false;
+            await record.UpdateAsync(
+                found => (isOpen = found?.Id == question.Id) ? found!.With(silo, objection) : null, stop);
+            return isOpen;
+        }
+    }
+
+    [LoggerMessage(2068, LogLevel.Warning, "This silo has objected to a change of the replicas, because it {Problem}")]
+    private partial void LogObjection(string problem);
+}
