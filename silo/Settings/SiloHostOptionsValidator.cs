@@ -1,5 +1,6 @@
 using System.Net;
 using CasPaxos.AdoNet;
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Postgres;
 using CasPaxos.Registers.Databases;
 using Microsoft.Extensions.Options;

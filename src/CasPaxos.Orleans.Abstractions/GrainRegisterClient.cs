@@ -179,9 +179,7 @@ public sealed class GrainRegisterClient : IRegisterClient, IWatchable, IHasParts
     public Task<ServiceStatus> StatusAsync(CancellationToken cancellationToken = default) =>
         AskAsync(_times, _options.Timeout, OfAnySilo(static (silo, stop) => silo.StatusAsync(stop)), cancellationToken);
 
-    /// <summary>
-    /// Returns the members, their lag and their sizes. If a silo is too old for this, another one is asked.
-    /// </summary>
+    /// <summary>Returns the members, their lag and their sizes.</summary>
     /// <exception cref="RegisterGrainUnavailableException">No silo answered.</exception>
     internal async Task<ClusterSurvey> SurveyAsync(CancellationToken cancellationToken) =>
         Documents.Read<ClusterSurvey>(await AskAsync(

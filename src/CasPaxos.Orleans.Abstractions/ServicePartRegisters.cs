@@ -75,7 +75,7 @@ internal sealed class ServicePartRegisters(GrainRegisterClient client, TimeSpan 
         }
         catch (RegisterGrainUnavailableException failure)
         {
-            return $"The silos cannot be reached, or are too old for logs and large values. {failure.Message}";
+            return $"The silos cannot be reached. {failure.Message}";
         }
     }
 }

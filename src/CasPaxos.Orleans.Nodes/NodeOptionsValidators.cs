@@ -1,5 +1,6 @@
 using CasPaxos.Grpc;
 using CasPaxos.Orleans.Connections;
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Slots;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Streaming;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;

@@ -2,6 +2,7 @@ using System.Net;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Backups;
 using CasPaxos.Orleans.Connections;
+using CasPaxos.Orleans.Direct;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;

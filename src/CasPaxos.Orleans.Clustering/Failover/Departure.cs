@@ -60,8 +60,7 @@ internal sealed partial class Departure(IServiceProvider services, LoadedOrleans
     {
         try
         {
-            // With another membership provider, the other silos may lack the service.
-            if (!cancellationToken.IsCancellationRequested && services.GetRequiredService<ProbeSettings>().Applies
+            if (!cancellationToken.IsCancellationRequested
                 && services.GetRequiredService<ISiloStatusOracle>().CurrentStatus == SiloStatus.ShuttingDown)
             {
                 var released = Detached.Run(services.GetRequiredService<Prober>().TakeLeaveAsync);

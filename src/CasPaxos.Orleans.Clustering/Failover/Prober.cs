@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net;
+using Orleans.Metadata;
 using Orleans.Runtime.Messaging;
 using Orleans.Runtime.Services;
 
@@ -11,6 +12,7 @@ internal sealed class Prober(
     CasPaxosMembershipTable table,
     ProbeSettings settings,
     IClusterMembershipService membership,
+    IClusterManifestProvider manifests,
     ILocalSiloDetails self,
     HeartbeatReceiver receiver,
     INodeSurvey? nodes = null) : GrainServiceClient<IWitnessService>(services)
@@ -128,7 +130,13 @@ internal sealed class Prober(
 
     /// <summary>Ends when the other silos have no more calls for this one.</summary>
     public Task TakeLeaveAsync() => Task.WhenAll(
-        FindOthers(SiloStatus.Active).Select(silo => GetGrainService(silo).ReleaseAsync(self.SiloAddress)));
+        FindOthers(SiloStatus.Active).Where(HasWitnessService)
+            .Select(silo => GetGrainService(silo).ReleaseAsync(self.SiloAddress)));
+
+    /// <summary>With another membership provider, some silos may lack our clustering.</summary>
+    private bool HasWitnessService(SiloAddress silo) => settings.Applies
+        || (manifests.Current.Silos.TryGetValue(silo, out var its)
+            && ManifestLabel.Has(its, ManifestLabel.GuardProperty));
 
     /// <summary>Orleans keeps only the text of the failure.</summary>
     private static bool LacksConnection(Exception? failure) => failure is ConnectionFailedException

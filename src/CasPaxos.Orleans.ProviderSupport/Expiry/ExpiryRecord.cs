@@ -1,4 +1,3 @@
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
 

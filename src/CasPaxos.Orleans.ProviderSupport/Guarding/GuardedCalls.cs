@@ -1,4 +1,3 @@
-using CasPaxos.Orleans.Direct;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;

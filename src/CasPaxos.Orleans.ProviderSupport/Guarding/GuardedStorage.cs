@@ -1,4 +1,3 @@
-using CasPaxos.Orleans.Direct;
 using Orleans.Transactions;
 using Orleans.Transactions.Abstractions;
 

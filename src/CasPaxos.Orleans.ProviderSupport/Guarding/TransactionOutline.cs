@@ -1,4 +1,3 @@
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Storage;
 
 namespace CasPaxos.Orleans.Guarding;

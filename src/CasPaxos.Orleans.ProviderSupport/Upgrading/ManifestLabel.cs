@@ -20,6 +20,9 @@ internal sealed class ManifestLabel(IServiceProviderIsService services) : IGrain
         .Select(static grain => grain.Properties.GetValueOrDefault(VersionProperty))
         .FirstOrDefault(static version => version is not null);
 
+    public static bool Has(GrainManifest silo, string property) =>
+        silo.Grains.Values.Any(grain => grain.Properties.ContainsKey(property));
+
     public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties)
     {
         // Every silo has Orleans' management grain.

@@ -37,16 +37,17 @@ internal static class ReleaseRules
             return "release 0.4 or earlier";
         }
 
-        // From 0.7 on, each provider adds this property.
-        if (!Has(other, ManifestLabel.FiltersProperty))
+        // From 0.7 on, each provider adds the second property.
+        if (ManifestLabel.Has(other, ManifestLabel.GuardProperty)
+            && !ManifestLabel.Has(other, ManifestLabel.FiltersProperty))
         {
-            return Has(other, ManifestLabel.GuardProperty) ? "release 0.5 or 0.6" : null;
+            return "release 0.5 or 0.6";
         }
 
         // One assembly has both interfaces, but the second one only from 0.8 on.
         return FindInterface(other, "caspaxos.IAcceptorGrain") is not null
             && FindInterface(other, "caspaxos.IProbeGrain") is null
-            ? "release 0.7"
+            ? "release 0.7 or earlier"
             : null;
     }
 
@@ -58,7 +59,4 @@ internal static class ReleaseRules
 
     private static GrainInterfaceProperties? FindInterface(GrainManifest silo, string alias) =>
         silo.Interfaces.GetValueOrDefault(GrainInterfaceType.Create(alias));
-
-    private static bool Has(GrainManifest silo, string property) =>
-        silo.Grains.Values.Any(grain => grain.Properties.ContainsKey(property));
 }

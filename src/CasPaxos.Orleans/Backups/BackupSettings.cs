@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Direct;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 

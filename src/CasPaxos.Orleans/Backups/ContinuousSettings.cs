@@ -1,4 +1,5 @@
 using CasPaxos.Logs.Formats;
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers.Backups;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;

@@ -86,8 +86,9 @@ public sealed class TelemetryTests(ConsoleCluster cluster)
     {
         Type[] parts =
         [
-            typeof(Telemetry), typeof(Sqlite.SqliteAcceptor), typeof(Coordination.Coordinator),
+            typeof(Telemetry), typeof(Sqlite.SqliteAcceptorOptions), typeof(Coordination.Coordinator),
             typeof(Orleans.CasPaxosOptions), typeof(Orleans.StreamAdmin), typeof(Orleans.Direct.DirectRegisterOptions),
+            typeof(Orleans.Storage.GrainStateJsonExtensions),
             typeof(Orleans.CasPaxosClusterOptions), typeof(Orleans.GrainMap), typeof(Orleans.CasPaxosJournalOptions),
         ];
         return HostMetrics.InstrumentsOf(parts.Select(type => type.Assembly));

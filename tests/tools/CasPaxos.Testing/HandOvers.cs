@@ -48,7 +48,7 @@ public sealed class HandOvers : IAsyncDisposable
     public Task WaitUntilMovedAsync(int moreThan) => WaitAsync(() => _moved > moreThan);
 
     /// <summary>Returns the change under way; null if there is none, or if the nodes do not answer in time.</summary>
-    public static async Task<ChangeProgress?> ReadChangeAsync(RegisterClient registers)
+    internal static async Task<ChangeProgress?> ReadChangeAsync(RegisterClient registers)
     {
         try
         {

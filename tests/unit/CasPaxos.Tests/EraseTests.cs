@@ -62,15 +62,17 @@ public sealed class EraseTests
     // Rule 12: a retry may still look for its id. The eraser has seen one tombstone for long enough, but not the next
     // one.
     [Theory]
-    [InlineData(1, ErasureResult.TooYoung)]
-    [InlineData(2, ErasureResult.Erased)]
-    public void Only_the_tombstone_that_was_seen_is_erased(long version, ErasureResult result)
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public void Only_the_tombstone_that_was_seen_is_erased(long version, bool isErased)
     {
         var cluster = new Cluster();
         var creation = cluster.WriteAndDelete().Core.Position!.Value.CreationId;
 
-        Assert.Equal(result, cluster.Eraser(tombstone: new ETag(creation, version)).Erase());
-        Assert.Equal(result is ErasureResult.Erased, cluster.Row(0) is null);
+        var result = cluster.Eraser(tombstone: new ETag(creation, version)).Erase();
+
+        Assert.Equal(isErased ? ErasureResult.Erased : ErasureResult.TooYoung, result);
+        Assert.Equal(isErased, cluster.Row(0) is null);
     }
 
     // T-G10: each phase stops after each number of acceptors. Another worker then starts from the beginning.

@@ -18,7 +18,6 @@ public sealed class MeterTests
     public void Tests_read_metrics_only_through_HostMetrics() => Assert.Equal(
         [
             "tests/integration/CasPaxos.Client.Tests/Transcript/Application.cs",
-            "tests/integration/CasPaxos.Client.Tests/Transcript/KnownDifference.cs",
             "tests/tools/CasPaxos.Orleans.Chaos.Application/Soak/Gauges.cs",
             "tests/tools/CasPaxos.Testing/HostMetrics.cs",
             "tests/unit/CasPaxos.Registers.Tests/HostMeterTests.cs",

@@ -121,7 +121,7 @@ public sealed class ReferenceTests
                      from path in element.Attribute("Include")?.Value.Split(';') ?? []
                      select Path.GetFileName(path);
 
-        Assert.Equal(["WindowsConsole.cs", "WindowsJob.cs"], linked);
+        Assert.Equal(["WindowsConsole.cs"], linked);
     }
 
     [Fact]

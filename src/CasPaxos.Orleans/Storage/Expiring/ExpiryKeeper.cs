@@ -1,6 +1,5 @@
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Expiry;
-using CasPaxos.Orleans.Moving;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using CasPaxos.Changes;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Expiry;
-using CasPaxos.Orleans.Moving;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Roots;
 using CasPaxos.Roots;

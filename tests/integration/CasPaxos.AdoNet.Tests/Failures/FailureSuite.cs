@@ -182,7 +182,7 @@ public abstract class FailureSuite(FailingServers servers) : IAsyncLifetime
     }
 
     /// <summary>Reads the marks of the first replica from its database.</summary>
-    protected async Task<IReadOnlyList<OpeningMark>> MarksAsync() =>
+    private protected async Task<IReadOnlyList<OpeningMark>> MarksAsync() =>
         (await Replicas.StoresOf(Owner)[0].ProbeAsync(default)).Opening!.Marks;
 
     /// <summary>Returns the reply, or the failure.</summary>

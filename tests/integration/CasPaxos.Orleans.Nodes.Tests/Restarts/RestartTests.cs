@@ -90,8 +90,8 @@ public sealed class RestartTests
         {
             // It stands for Orleans' own handler, which is there before ours, and whose abort has no effect.
             var services = AddChecks(silo).Services;
-            services.Remove(services.Single(static service => service.ServiceType == typeof(Direct.SiloLiveness)));
-            Direct.SiloLiveness.AddTo(services.AddSingleton<IFatalErrorHandler>(survivor));
+            services.Remove(services.Single(static service => service.ServiceType == typeof(SiloLiveness)));
+            SiloLiveness.AddTo(services.AddSingleton<IFatalErrorHandler>(survivor));
         };
         await cluster.StartAsync(0);
         var before = await AskAsync(cluster[0], "live");

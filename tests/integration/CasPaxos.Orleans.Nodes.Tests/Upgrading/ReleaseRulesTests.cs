@@ -34,14 +34,14 @@ public sealed class ReleaseRulesTests
     [InlineData("", "IRegisterServiceGrain IAcceptorGrain", "0.4 or earlier")]
     [InlineData("", "IRegisterServiceGrain=5", "0.4 or earlier")]
     [InlineData("eviction-guard", "IRegisterServiceGrain=6", "0.5 or 0.6")]
-    [InlineData("filters", "IRegisterServiceGrain=6 IAcceptorGrain", "0.7")]
+    [InlineData("filters", "IRegisterServiceGrain=6 IAcceptorGrain", "0.7 or earlier")]
+    [InlineData("", "IRegisterServiceGrain=6 IAcceptorGrain", "0.7 or earlier")] // 0.5, with only our grain storage.
     public void A_silo_that_names_no_version_is_refused_if_its_manifest_shows_its_age(
         string properties, string interfaces, string release) => Assert.Contains(
         $"runs release {release} of", ReleaseRules.FindRefusal("a", Manifest(properties, interfaces), Own));
 
     [Theory]
     [InlineData("", "")] // It has none of our libraries.
-    [InlineData("", "IRegisterServiceGrain=6 IAcceptorGrain")] // It only refers to them.
     [InlineData("single-activation", "IRegisterServiceGrain=6 IAcceptorGrain IProbeGrain")]
     [InlineData("filters eviction-guard", "IRegisterServiceGrain=6")] // 0.8, with only our clustering.
     [InlineData("filters", "IRegisterServiceGrain=6 IAcceptorGrain IProbeGrain")] // 0.8, with our grain storage.

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
 using Microsoft.Win32.SafeHandles;
 
-namespace CasPaxos.Local;
+namespace CasPaxos.Client;
 
 /// <summary>
 /// Ties processes to the life of this one, with a job object. This process joins the job itself, so each descendant is
