@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Net;
-using Orleans.Metadata;
 using Orleans.Runtime.Messaging;
 using Orleans.Runtime.Services;
 

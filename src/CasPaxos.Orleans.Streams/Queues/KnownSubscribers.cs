@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using CasPaxos.Logs;
-using CasPaxos.Orleans.Direct;
 using Microsoft.Extensions.Logging;
 using Orleans.Metadata;
 

@@ -1,6 +1,5 @@
 using CasPaxos.Coordination;
 using CasPaxos.Logs;
-using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;

@@ -1,7 +1,5 @@
 using System.Reflection;
-using CasPaxos.Coordination;
 using CasPaxos.Registers;
-
 namespace CasPaxos.Orleans.Tests;
 
 /// <summary>The limit of a client's operations in flight.</summary>
@@ -20,9 +18,9 @@ public sealed class ClientRoomTests
         await silo.NextCallAsync();
 
         _ = client.GetAsync(new("waits"), stop.Token);
-        _ = client.GetAsync(new($"{CoordinationKeys.Sessions}own"), stop.Token);
+        _ = client.GetAsync(new($"{SessionKeys.Prefix}own"), stop.Token);
 
-        Assert.Equal([$"{CoordinationKeys.Sessions}own"], (await silo.NextCallAsync()).Keys);
+        Assert.Equal([$"{SessionKeys.Prefix}own"], (await silo.NextCallAsync()).Keys);
         await stop.CancelAsync();
     }
 

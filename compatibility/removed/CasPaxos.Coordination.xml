@@ -1,0 +1,46 @@
+<?xml version="1.0" encoding="utf-8"?>
+<!-- https://learn.microsoft.com/dotnet/fundamentals/package-validation/diagnostic-ids -->
+<Suppressions xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xmlns:xsd="http://www.w3.org/2001/XMLSchema">
+  <Suppression>
+    <DiagnosticId>CP0001</DiagnosticId>
+    <Target>T:CasPaxos.Coordination.CoordinationKeys</Target>
+    <Left>lib/net11.0/CasPaxos.Coordination.dll</Left>
+    <Right>lib/net11.0/CasPaxos.Coordination.dll</Right>
+    <IsBaselineSuppression>true</IsBaselineSuppression>
+  </Suppression>
+  <Suppression>
+    <DiagnosticId>CP0001</DiagnosticId>
+    <Target>T:CasPaxos.Coordination.SessionInfo</Target>
+    <Left>lib/net11.0/CasPaxos.Coordination.dll</Left>
+    <Right>lib/net11.0/CasPaxos.Coordination.dll</Right>
+    <IsBaselineSuppression>true</IsBaselineSuppression>
+  </Suppression>
+  <Suppression>
+    <DiagnosticId>CP0002</DiagnosticId>
+    <Target>M:CasPaxos.Coordination.Coordinator.EndSessionAsync(System.String,System.Threading.CancellationToken)</Target>
+    <Left>lib/net11.0/CasPaxos.Coordination.dll</Left>
+    <Right>lib/net11.0/CasPaxos.Coordination.dll</Right>
+    <IsBaselineSuppression>true</IsBaselineSuppression>
+  </Suppression>
+  <Suppression>
+    <DiagnosticId>CP0002</DiagnosticId>
+    <Target>M:CasPaxos.Coordination.Coordinator.ForceReleaseAsync(System.String,System.Threading.CancellationToken)</Target>
+    <Left>lib/net11.0/CasPaxos.Coordination.dll</Left>
+    <Right>lib/net11.0/CasPaxos.Coordination.dll</Right>
+    <IsBaselineSuppression>true</IsBaselineSuppression>
+  </Suppression>
+  <Suppression>
+    <DiagnosticId>CP0002</DiagnosticId>
+    <Target>M:CasPaxos.Coordination.Coordinator.ListSessionsAsync(System.Threading.CancellationToken)</Target>
+    <Left>lib/net11.0/CasPaxos.Coordination.dll</Left>
+    <Right>lib/net11.0/CasPaxos.Coordination.dll</Right>
+    <IsBaselineSuppression>true</IsBaselineSuppression>
+  </Suppression>
+  <Suppression>
+    <DiagnosticId>CP0002</DiagnosticId>
+    <Target>M:CasPaxos.Coordination.Coordinator.ReadLockAsync(System.String,System.Threading.CancellationToken)</Target>
+    <Left>lib/net11.0/CasPaxos.Coordination.dll</Left>
+    <Right>lib/net11.0/CasPaxos.Coordination.dll</Right>
+    <IsBaselineSuppression>true</IsBaselineSuppression>
+  </Suppression>
+</Suppressions>
