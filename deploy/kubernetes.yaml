@@ -1,4 +1,4 @@
-# scripts/manifests.sh has generated this from the Helm chart (04af6e4f632b0530). README.md has the steps.
+# scripts/manifests.sh has generated this from the Helm chart (1a3fa5b9c02be82f). README.md has the steps.
 apiVersion: v1
 kind: Service
 metadata:

@@ -44,9 +44,13 @@ internal sealed partial class StopDrain(
     public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
         nameof(StopDrain), ServiceLifecycleStage.Active, static _ => Task.CompletedTask, AskAllAsync);
 
-    private Task DrainIfGuardedAsync(SiloAddress leaving) => guard.HasTransactions && DrainInternals.Missing is []
-        ? Task.Run(() => DrainAsync(leaving))
-        : Task.CompletedTask;
+    private async Task DrainIfGuardedAsync(SiloAddress leaving)
+    {
+        if (guard.HasTransactions && DrainInternals.Missing is [])
+        {
+            await Task.Run(() => DrainAsync(leaving));
+        }
+    }
 
     private async Task AskAllAsync(CancellationToken cancellationToken)
     {
@@ -57,7 +61,8 @@ internal sealed partial class StopDrain(
             {
                 var asked = Detached.Run(
                     () => services.GetRequiredService<IGrainFactory>().GetGrain<IManagementGrain>(0)
-                        .SendControlCommandToProvider<DrainBeforeStop>(DrainBeforeStop.Name, 0, Membership.SiloAddress));
+                        .SendControlCommandToProvider<DrainBeforeStop>(
+                            DrainBeforeStop.Name, 0, Membership.SiloAddress));
                 asked.Ignore();
                 await asked.WaitAsync(2 * WaitMax, cancellationToken);
             }

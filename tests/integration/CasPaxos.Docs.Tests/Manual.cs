@@ -5,7 +5,7 @@ using CasPaxos.Testing;
 
 namespace CasPaxos.Docs.Tests;
 
-/// <summary>The pages of this checkout, or those that scripts/released-manual.sh has saved of the last release.</summary>
+/// <summary>The pages of this checkout, or those of the last release, from scripts/released-manual.sh.</summary>
 /// <param name="Name">The commit of the release, or <c>today</c>.</param>
 /// <param name="Texts">The text of each page, by its path in the checkout.</param>
 internal sealed partial record Manual(string Name, IReadOnlyDictionary<string, string> Texts)

@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 namespace CasPaxos.Docs.Tests;
 
 /// <summary>
-/// Today's command line understands what the manual of the last release says. <see cref="CommandTests"/> runs its blocks.
+/// Today's command line understands the manual of the last release. <see cref="CommandTests"/> runs its blocks.
 /// </summary>
 public sealed partial class ReleasedCommandTests
 {

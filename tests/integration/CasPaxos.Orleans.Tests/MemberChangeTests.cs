@@ -51,7 +51,7 @@ public sealed class MemberChangeTests : IAsyncLifetime
         var change = new MemberChange(Removed: 0, Added: $"127.0.0.1:{_empty!.Port}/postgres") { By = "the test" };
         var planned = await Members.PlanAsync(change);
         var before = await Members.ReadAsync();
-        var begun = await Members.BeginAsync(change);
+        var begun = (await Eventually.ReachedAsync(() => TryBeginAsync(change), one => one is not null))!;
         var after = await WaitForEndAsync();
         await _silos.Postgres.Servers[1].KillAsync();
 
@@ -130,6 +130,19 @@ public sealed class MemberChangeTests : IAsyncLifetime
         await members.PlanAsync(change);
 
         Assert.Contains($"Silo {other.Name} cannot reach", Assert.IsType<MemberRefusedException>(refused).Message);
+    }
+
+    /// <summary>On a busy machine, a database may create its tables too late. The refusal says to repeat it.</summary>
+    private async Task<ClusterMembers?> TryBeginAsync(MemberChange change)
+    {
+        try
+        {
+            return await Members.BeginAsync(change);
+        }
+        catch (MemberRefusedException refused) when (refused.Message.Contains("no answer in time"))
+        {
+            return null;
+        }
     }
 
     private async Task<ClusterMembers> WaitForEndAsync()

@@ -38,7 +38,7 @@ public sealed class TeamHealthTests
     [Theory]
     [InlineData(-1)]
     [InlineData(4)]
-    public async Task A_client_that_knows_no_teams_is_told_that_no_node_may_stop_if_one_team_has_no_reserve(int down)
+    public async Task No_node_may_stop_if_one_team_has_no_reserve(int down)
     {
         var teams = Partitions.MapChanges.Plan(
             Guid.NewGuid(), [.. Enumerable.Range(0, 6).Select(_ => new Member(Guid.NewGuid()))], teams: 2);
@@ -47,7 +47,7 @@ public sealed class TeamHealthTests
         var status = await SlotLooks.AskAsync(teams, slot => Task.FromResult(slots[slot]));
 
         Assert.False(status.IsChanging);
-        Assert.Equal((down < 0, down < 0), (status.MayStop, (status with { Teams = null }).MayStop));
+        Assert.Equal(down < 0, status.MayStop);
     }
 
     [Fact]

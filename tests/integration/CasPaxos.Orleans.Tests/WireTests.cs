@@ -52,6 +52,21 @@ public sealed class WireTests : IDisposable
     public void A_reply_arrives_as_it_was_sent(AcceptorReply reply) =>
         AssertEqual(reply, Carry(AcceptorReplyMessage.From(reply)).ToReply());
 
+    /// <summary>Orleans lays out a record by the constructor that it finds first.</summary>
+    [Fact]
+    public void The_status_of_a_slot_has_the_released_bytes()
+    {
+        var serializer = _services.GetRequiredService<Serializer>();
+        var released = Convert.FromHexString("20E800054109646F776E0109410B666C6F6F72010D0111C101C101C101E0");
+        var status = new SlotStatusInfo(1, "down", 2, "floor", 3, 4, null!);
+
+        var written = serializer.SerializeToArray(status);
+
+        // Later versions may add optional fields before the last byte, which ends the record.
+        Assert.Equal(released[..^1], written[..(released.Length - 1)]);
+        Assert.Equal(status, serializer.Deserialize<SlotStatusInfo>(released));
+    }
+
     [Fact]
     public void An_erase_arrives_with_its_version()
     {
