@@ -11,6 +11,9 @@ public sealed class PackageFeed : IAsyncLifetime, IDisposable
     /// <summary>A version that is never published.</summary>
     public const string Version = LocalFeed.Version;
 
+    /// <summary>The folders of the applications that are built. Several releases may share one.</summary>
+    private readonly Dictionary<string, string> _programs = [];
+
     private readonly LocalFeed _feed = new();
 
     /// <summary>The files of the packages.</summary>
@@ -31,8 +34,13 @@ public sealed class PackageFeed : IAsyncLifetime, IDisposable
     /// <returns>The output of the application.</returns>
     public async Task<string> RunAsync(string consumer, IReadOnlyList<string> arguments)
     {
-        var program = await _feed.BuildAsync(
-            Checkout.PathOf("tests", "integration", "CasPaxos.Packages.Tests", "Consumers", consumer));
+        if (!_programs.TryGetValue(consumer, out var program))
+        {
+            program = await _feed.BuildAsync(
+                Checkout.PathOf("tests", "integration", "CasPaxos.Packages.Tests", "Consumers", consumer));
+            _programs[consumer] = program;
+        }
+
         return await _feed.DotnetAsync([Path.Combine(program, "Consumer.dll"), .. arguments]);
     }
 
