@@ -4,6 +4,7 @@ using System.Collections.Immutable;
 using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using CasPaxos.Orleans.Storage;
 using Newtonsoft.Json.Linq;
 
 namespace CasPaxos.Orleans;
@@ -17,6 +18,8 @@ internal sealed class StateLayout
     private const int SortDepth = 4;
 
     private static readonly ConcurrentDictionary<Type, StateLayout> Layouts = [];
+    private static readonly ConcurrentDictionary<Assembly, bool> OfOrleans = [];
+    private static readonly ConcurrentDictionary<FieldInfo, bool> DeclaredFields = [];
 
     private static readonly Type[] Slices =
         [typeof(Memory<>), typeof(ReadOnlyMemory<>), typeof(ArraySegment<>), typeof(ImmutableArray<>)];
@@ -32,7 +35,6 @@ internal sealed class StateLayout
     private readonly PropertyInfo? _comparer;
     private readonly bool _isCollectionExpression;
     private readonly bool _isSlice;
-    private readonly bool _isUnordered;
     private readonly bool _isList;
     private readonly bool _hasEquals;
 
@@ -48,7 +50,7 @@ internal sealed class StateLayout
         _isCollectionExpression = type.Name.StartsWith("<>z__ReadOnly", StringComparison.Ordinal);
         _isSlice = Slices.Contains(Definition(type));
         var collection = _isCollectionExpression || _isSlice ? type : levels.Find(IsLibraryCollection);
-        _isUnordered = collection is not null && Unordered.Contains(Definition(collection));
+        IsUnordered = collection is not null && Unordered.Contains(Definition(collection));
         _isList = collection == type && type.IsAssignableTo(typeof(IList));
         _comparer = collection?.GetProperties().FirstOrDefault(static one => one.Name is "Comparer" or "KeyComparer");
         _hasEquals = collection is null && !type.IsGenericType && (IsLibrary(type) || IsOrleansValue(type));
@@ -72,10 +74,26 @@ internal sealed class StateLayout
     /// <summary>True if an object cannot change, although the objects that it refers to may.</summary>
     public bool IsImmutable { get; }
 
+    /// <summary>True if a copy may list the same items in another order.</summary>
+    public bool IsUnordered { get; }
+
     public static StateLayout Of(Type type) => Layouts.GetOrAdd(type, static type => new(type));
 
     public static bool IsLibrary(Type type) =>
         type.IsArray || type.Namespace?.Split('.')[0] is "System" || type.Assembly == typeof(GrainId).Assembly;
+
+    /// <summary>True for a class that the application cannot change, such as the state of a stream's topic.</summary>
+    public static bool IsOfOrleans(Type type) => OfOrleans.GetOrAdd(type.Assembly, static assembly =>
+        assembly.GetName().Name?.StartsWith("Orleans.", StringComparison.Ordinal) == true
+        && ProductOf(assembly) == ProductOf(typeof(GrainId).Assembly));
+
+    /// <summary>True if a field is public, or is meant to be stored.</summary>
+    public static bool IsDeclared(FieldInfo field) => DeclaredFields.GetOrAdd(field, static field =>
+        field.IsPublic || IsLibrary(field.DeclaringType!) || field.DeclaringType!.GetMembers(Declared)
+            .Where(member => GeneratedMembers.NameOf(member) == GeneratedMembers.NameOf(field))
+            .Any(static member => member is PropertyInfo { GetMethod.IsPublic: true } || member.CustomAttributes.Any(
+                static one => one.AttributeType.Name
+                    is nameof(IdAttribute) or "JsonPropertyAttribute" or "JsonIncludeAttribute")));
 
     /// <summary>True if a copy may have the other type. Behind an interface, any of .NET's lists will do.</summary>
     public bool MayBecome(StateLayout other, Type declared) => _type == other._type
@@ -113,7 +131,7 @@ internal sealed class StateLayout
         if (!_isSlice)
         {
             var items = (IEnumerable)collection;
-            return _isUnordered ? items.Cast<object?>().OrderBy(SortKey, StringComparer.Ordinal) : items;
+            return IsUnordered ? items.Cast<object?>().OrderBy(SortKey, StringComparer.Ordinal) : items;
         }
 
         return collection is IEnumerable slice
@@ -121,7 +139,8 @@ internal sealed class StateLayout
             : (IEnumerable)_type.GetMethod(nameof(Memory<>.ToArray))!.Invoke(collection, null)!;
     }
 
-    private static string SortKey(object? item) => SortKey(item, SortDepth);
+    /// <summary>Returns a text that an item and its copy both have.</summary>
+    public static string SortKey(object? item) => SortKey(item, SortDepth);
 
     /// <summary>A key comes before its value, so it decides. Items with the same text keep their order.</summary>
     private static string SortKey(object? item, int depth)
@@ -137,6 +156,9 @@ internal sealed class StateLayout
             ? $"{item.GetHashCode()}:{item}"
             : string.Join('|', layout.Fields.Select(field => SortKey(field.GetValue(item), depth - 1)));
     }
+
+    private static string? ProductOf(Assembly assembly) =>
+        assembly.GetCustomAttribute<AssemblyProductAttribute>()?.Product;
 
     private static string TextOf(Uri uri) => uri.IsAbsoluteUri ? uri.AbsoluteUri : uri.OriginalString;
 

@@ -1,4 +1,5 @@
 using CasPaxos.Logs;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Logs.Rules;
 using CasPaxos.Logs.Storage;
 using Metadata = System.Collections.Immutable.ImmutableSortedDictionary<string, string>;
@@ -50,27 +51,13 @@ internal sealed class EventLog<TView, TEvent>(
     /// <summary>The root whose entries have made the state; null if none has.</summary>
     private LogRoot? Seen => HasEntries ? _state?.Root : null;
 
+    /// <exception cref="InvalidDataException">The event would not come back.</exception>
     public ReadOnlyMemory<byte> Encode(TEvent raised)
     {
         var record = records.OfEvent(raised);
-        if (raised is not null && reports.ShouldCheck(raised.GetType()))
+        if (raised is not null && !records.AreChecked && reports.ShouldCheck(raised.GetType()))
         {
-            // Not refused: a built-in provider with this serializer stores it too, and a lost field may be a cache.
-            var isRead = false;
-            try
-            {
-                var copy = records.ReadEvent<TEvent>(record);
-                isRead = true;
-                StateGraph.RequireEqual(raised, copy);
-            }
-            catch (Exception loss) when (isRead)
-            {
-                reports.Lossy(raised.GetType(), loss);
-            }
-            catch (Exception failure)
-            {
-                reports.Unreadable(raised.GetType(), failure);
-            }
+            ReadBack(raised, record);
         }
 
         return record;
@@ -221,6 +208,33 @@ internal sealed class EventLog<TView, TEvent>(
         }
 
         return events;
+    }
+
+    /// <summary>A serializer of the application is used as it is, unless it cannot read what it writes.</summary>
+    private void ReadBack(TEvent raised, ReadOnlyMemory<byte> record)
+    {
+        TEvent copy;
+        try
+        {
+            copy = records.ReadEvent<TEvent>(record);
+        }
+        catch (Exception failure) when (failure is not OutOfMemoryException)
+        {
+            reports.CheckAlways(raised.GetType());
+            throw new InvalidDataException(
+                ReadBackCheck.ExplainUnreadable(raised.GetType(), EventRecords.PayloadOf(record), failure));
+        }
+
+        try
+        {
+            StateGraph.RequireEqual(raised, copy);
+        }
+        catch (InvalidDataException loss)
+        {
+            reports.Lossy(raised.GetType(), loss);
+        }
+
+        reports.Checked(raised.GetType());
     }
 
     private Task<AppendResult> AppendAsync(

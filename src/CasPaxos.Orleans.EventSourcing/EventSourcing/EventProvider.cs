@@ -44,7 +44,7 @@ internal sealed class EventProvider(
     public LogClient Logs => _logs.Client;
 
     public EventRecords Records => new(
-        options.GrainStorageSerializer,
+        DefaultJson.For(options.GrainStorageSerializer, services),
         options.GrainStorageSerializer is OrleansGrainStorageSerializer
             ? new(services.GetRequiredService<Serializer>())
             : null);
@@ -89,7 +89,7 @@ internal sealed class EventProvider(
         where TEvent : class
     {
         var binary = services.GetRequiredService<Serializer>();
-        var build = _builds.GetOrAdd(grainClass, type => new(type, typeof(TView), typeof(TEvent), options, binary)
+        var build = _builds.GetOrAdd(grainClass, type => new(type, typeof(TView), typeof(TEvent), options, services)
         {
             Shared = new(() => HostedRegisters.ClientOf(registers) is { } client
                 ? new(client, SharedEffects.NameOf(serviceId, grainType))

@@ -30,6 +30,9 @@ internal sealed class EventRecords(IGrainStorageSerializer serializer, BinaryIns
 
     public static ReadOnlyMemory<byte> Cleared { get; } = new byte[] { OriginKind, 0, 0, 0, 0 };
 
+    /// <summary>True if the serializer itself refuses what would not come back.</summary>
+    public bool AreChecked => serializer is DefaultJson;
+
     public static bool IsOrigin(ReadOnlyMemory<byte> record) => record.Span is [OriginKind, _, _, _, _, ..];
 
     /// <summary>Returns what the serializer has written; empty for a clear.</summary>

@@ -12,7 +12,7 @@ internal sealed partial class EventReports(ILogger logger)
     private const int ChecksMax = 100;
 
     /// <summary>By type of event, how many were read back.</summary>
-    private readonly ConcurrentDictionary<Type, int> _checks = [];
+    private readonly ConcurrentDictionary<Type, long> _checks = [];
     private readonly ConcurrentDictionary<(Type, string Report), bool> _reported = [];
     private readonly ConcurrentDictionary<(HoldCause, string Name), bool> _reportedHolds = [];
     private readonly ConcurrentDictionary<TrimHold, bool> _reportedExcuses = [];
@@ -61,19 +61,19 @@ internal sealed partial class EventReports(ILogger logger)
         LogNotTrimmed(level, log, reason);
     }
 
-    public bool ShouldCheck(Type raised) => _checks.GetValueOrDefault(raised) < ChecksMax
-        && _checks.AddOrUpdate(raised, 1, static (_, checks) => checks + 1) <= ChecksMax;
+    public bool ShouldCheck(Type raised) => _checks.GetValueOrDefault(raised) < ChecksMax;
+
+    public void Checked(Type raised) => _checks.AddOrUpdate(raised, 1, static (_, checks) => checks + 1);
+
+    /// <summary>Notes that an event could not be read, which may happen to any later one of its type.</summary>
+    public void CheckAlways(Type raised) => _checks[raised] = long.MinValue;
 
     public void Lossy(Type raised, Exception loss)
     {
-        _checks[raised] = ChecksMax;
-        LogLossy(raised, loss.Message);
-    }
-
-    public void Unreadable(Type raised, Exception failure)
-    {
-        _checks[raised] = ChecksMax;
-        LogUnreadable(raised, failure.Message);
+        if (_reported.TryAdd((raised, nameof(Lossy)), true))
+        {
+            LogLossy(raised, loss.Message);
+        }
     }
 
     public void NoSnapshot(Type state, string log, Exception failure)
@@ -134,15 +134,9 @@ internal sealed partial class EventReports(ILogger logger)
     public partial void Replaced(string log, int formerVersion, int version);
 
     [LoggerMessage(4867, LogLevel.Warning,
-        "Events of type {Type} are not stored as they are raised, so a replay may give another state. Make their " +
-        "fields public, or set another GrainStorageSerializer. {Reason}")]
+        "The application's own serializer or settings do not store events of type {Type} as they are raised, so a " +
+        "replay may give another state. Make their fields public, or use the default serializer. {Reason}")]
     private partial void LogLossy(Type type, string reason);
-
-    [LoggerMessage(4869, LogLevel.Error,
-        "Events of type {Type} are stored, but cannot be read again, so an activation that replays one will fail. " +
-        "Give this class and those of its members [GenerateSerializer], and a constructor that the serializer can " +
-        "use. What is stored can then be read. {Reason}")]
-    private partial void LogUnreadable(Type type, string reason);
 
     [LoggerMessage(EventId = 4864, Message = "Grain {Grain} waits for its log, and tries again. {Reason}")]
     private partial void LogRetrying(LogLevel level, GrainId grain, string reason);

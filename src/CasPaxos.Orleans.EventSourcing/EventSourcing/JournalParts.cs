@@ -27,9 +27,9 @@ internal sealed class JournalParts<TView, TEvent>
         (_log, _build, _reports, _stop) = (log, build, reports, stop);
         var codec = new SnapshotCodec<TView>(binary, options.SnapshotVersion);
         var lasting = new LastingCodec<TView>(
-            options.GrainStorageSerializer, options.FormerSerializers, options.SnapshotVersion, build.Inspector);
+            build.Serializer, options.FormerSerializers, options.SnapshotVersion, build.Inspector);
         var trims = new Trims(log, new(options.KeepEvents, options.KeepEventsFor), clock, reports, stop);
-        Records = new(options.GrainStorageSerializer, build.Inspector);
+        Records = new(build.Serializer, build.Inspector);
         Replayer = new(log, Records, codec, lasting, build, apply, reports, stop);
         _audit = new(log, Replayer, build, stop);
         Snapshots = new(log, codec, lasting, trims, _audit, build, options.SnapshotEvents, reports, stop);

@@ -25,6 +25,8 @@ internal sealed class LastingCodec<TView>(
     /// <summary>The format, the version and the position come before the name of the serializer.</summary>
     private const int FixedBytes = 1 + sizeof(int) + sizeof(long) + sizeof(int);
 
+    private string Name => $"{DefaultJson.Unwrap(serializer).GetType()}";
+
     /// <summary>False for a cache. A later format counts as lasting, and is refused when it is read.</summary>
     public static bool IsLasting(ReadOnlyMemory<byte> data) => data.Span is [>= Format, ..];
 
@@ -45,6 +47,11 @@ internal sealed class LastingCodec<TView>(
         _ = StateGraph.TypesOf(state);
         var payload = serializer.Serialize(state);
         StateGraph.RequireEqual(state, serializer.Deserialize<TView>(payload));
+        if (serializer is DefaultJson json)
+        {
+            // The events are deleted, so the state must be whole after a rollback to release 0.8 too.
+            StateGraph.RequireEqual(state, json.AsOrleans.Deserialize<TView>(payload));
+        }
 
         var stream = new MemoryStream(payload.ToMemory().Length + 256);
         using var writer = new BinaryWriter(stream);
@@ -52,7 +59,7 @@ internal sealed class LastingCodec<TView>(
         writer.Write(version);
         writer.Write(at.Start);
         writer.Write(at.StartVersion);
-        writer.Write($"{serializer.GetType()}");
+        writer.Write(Name);
         writer.Write(payload.ToMemory().Span);
         return stream.GetBuffer().AsMemory(0, (int)stream.Length);
     }
@@ -85,10 +92,10 @@ internal sealed class LastingCodec<TView>(
     /// <summary>Another serializer may skip what it does not know, and return a state without it.</summary>
     private void RequireSerializer(string written)
     {
-        if (written != $"{serializer.GetType()}" && !formerSerializers.Any(name => name.Trim() == written))
+        if (written != Name && !formerSerializers.Any(name => name.Trim() == written))
         {
             throw new InvalidDataException(
-                $"It was written by the serializer {written}, and GrainStorageSerializer is {serializer.GetType()}. " +
+                $"It was written by the serializer {written}, and GrainStorageSerializer is {Name}. " +
                 "Set the former one again. If the new one reads all that the former one wrote, add the former " +
                 $"one's name to {nameof(CasPaxosLogConsistencyOptions.FormerSerializers)}.");
         }

@@ -119,6 +119,13 @@ internal sealed class StateJson
 
             _output.Write("]"u8);
         }
+        else if (value.ValueKind == JsonValueKind.Number
+            && JsonMarshal.GetRawUtf8Value(value) is [.. var digits, (byte)'e', (byte)'0']
+            && !digits.Contains((byte)'.'))
+        {
+            _output.Write(digits); // That is how a decimal without a fraction is stored.
+            _output.Write(".0"u8);
+        }
         else
         {
             _output.Write(JsonMarshal.GetRawUtf8Value(value));
@@ -178,7 +185,7 @@ internal sealed class StateJson
 
         if (all > 1 && members is [var only]
             && ((only.Value.ValueKind == JsonValueKind.Array && IsNamed(only, "$values"u8))
-                || (!hasId && IsMetadata(only, "$value"u8))))
+                || (!hasId && IsNamed(only, "$value"u8))))
         {
             Write(only.Value);
             return;

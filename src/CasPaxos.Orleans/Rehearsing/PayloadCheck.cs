@@ -12,6 +12,8 @@ namespace CasPaxos.Orleans.Rehearsing;
 internal sealed class PayloadCheck(IGrainStorageSerializer usual, IServiceProvider services)
 {
     private const string Dropped = "It is stored, but the next write drops it.";
+    private const string Kept =
+        "This build lacks it. Writes keep it, or fail if they cannot. To drop it, use [RemovedMembers].";
 
     private readonly BinaryInspector _binary = new(services.GetRequiredService<Serializer>());
 
@@ -30,19 +32,22 @@ internal sealed class PayloadCheck(IGrainStorageSerializer usual, IServiceProvid
     }
 
     /// <summary>Says what a state that was just read lacks of its record.</summary>
-    public IEnumerable<Observation> FindLosses<T>(GrainStateRecord record, T? state)
+    public IEnumerable<Observation> FindLosses<T>(GrainStateRecord record, T? state, UnknownMembers? kept)
     {
         if (!record.IsBinary && usual is not OrleansGrainStorageSerializer)
         {
-            return PayloadComparison.FindLosses(usual, record.Payload, state).Select(Describe);
+            var names = (kept?.All ?? []).Select(static one => one.Loss.Member).ToHashSet();
+            return PayloadComparison.FindLosses(usual, record.Payload, state).Select(
+                loss => loss.Kind == LossKind.Dropped && names.Contains(loss.Member.Split('.')[^1])
+                    ? new(FindingKind.UnknownMember, loss.Type, loss.Member, Kept)
+                    : Describe(loss));
         }
 
         // Without a shape, the storage neither keeps unknown members nor refuses a wrong read.
         return _binary.Inspect(typeof(T), record.Payload, record.Shape).Select(problem => problem.Kind switch
         {
             MemberProblemKind.Unreadable => Describe(FindingKind.Changed, problem),
-            _ when record.IsBinary => new(FindingKind.UnknownMember, problem.Type, problem.Member,
-                "This build lacks it. Writes keep it, or fail if they cannot. To drop it, use [RemovedMembers]."),
+            _ when record.IsBinary => new(FindingKind.UnknownMember, problem.Type, problem.Member, Kept),
             _ => new(FindingKind.Dropped, problem.Type, problem.Member, Dropped),
         });
     }

@@ -206,7 +206,7 @@ internal sealed class RehearsedBuild
         IStateCheck.Create(
             state,
             _codecs.GetOrAdd(storage, _ => new StateCodec(options, RegisterCopy.None, _services)),
-            new PayloadCheck(options.GrainStorageSerializer, _services));
+            new PayloadCheck(DefaultJson.For(options.GrainStorageSerializer, _services), _services));
 
     private (IJournalCheck?, Observation) ResolveJournal(string service, GrainType type)
     {

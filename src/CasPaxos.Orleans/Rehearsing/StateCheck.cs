@@ -112,7 +112,7 @@ internal sealed partial class StateCheck<T>(StateCodec codec, PayloadCheck paylo
             return [.. payloads.ExplainRefusal(typeof(T), renamed ?? record.Payload, failure, record.Shape)];
         }
 
-        return [.. payloads.FindLosses(record, owner.State)];
+        return [.. payloads.FindLosses(record, owner.State, codec.UnknownOf(owner))];
     }
 
     /// <summary>The former class must keep every member. What the upgrade makes of them is its own business.</summary>
@@ -136,6 +136,6 @@ internal sealed partial class StateCheck<T>(StateCodec codec, PayloadCheck paylo
         }
     }
 
-    [GeneratedRegex(@"([\w`]+)\.(\w+) is different after serialization")]
+    [GeneratedRegex(@"([\w`<>]+)\.(\w+) (?:is different after serialization|cannot be stored|is stored, but)")]
     private static partial Regex LostMember();
 }

@@ -18,7 +18,7 @@ internal sealed class SerializerChange(
     private const int WrappersMax = 3;
 
     /// <summary>True if the new serializer may misread what the former one has written.</summary>
-    public bool IsOtherKind => former is not null && former.GetType() != present.GetType();
+    public bool IsOtherKind => former is not null && former.GetType() != DefaultJson.Unwrap(present).GetType();
 
     /// <summary>Returns the change from the serializer of a storage.</summary>
     /// <remarks>
@@ -52,7 +52,7 @@ internal sealed class SerializerChange(
 
     private string? FindLoss<T>(T? state, Func<object?> keptBefore, bool isJustRead = false)
     {
-        if (state is null || ReferenceEquals(former, present))
+        if (state is null || ReferenceEquals(former, DefaultJson.Unwrap(present)))
         {
             return null;
         }

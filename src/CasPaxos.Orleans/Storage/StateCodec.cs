@@ -16,18 +16,23 @@ namespace CasPaxos.Orleans.Storage;
 internal sealed partial class StateCodec : IStateChain
 {
     private readonly ConcurrentDictionary<GrainType, bool> _isBinary = [];
-    private readonly BinaryOwners _binaryOwners = new();
+    private readonly StateOwners<KeptMembers> _binaryOwners = new();
+    private readonly StateOwners<CarriedMembers> _jsonOwners = new();
     private readonly CasPaxosGrainStorageOptions _options;
     private readonly Dictionary<string, StateSerializer> _byType = new(StringComparer.OrdinalIgnoreCase);
     private readonly Lazy<BinaryStates> _binary;
     private readonly Lazy<PartStore?> _parts;
+    private readonly Lazy<IGrainStorageSerializer> _usual;
     private readonly ReadBackCheck _readBack;
+    private readonly UnknownMemberReports _reports;
     private readonly ILogger _logger;
 
     public StateCodec(CasPaxosGrainStorageOptions options, IRegisterClient registers, IServiceProvider services)
     {
         (_options, _logger) = (options, services.GetRequiredService<ILogger<StateCodec>>());
-        _binary = new(() => new BinaryStates(options.GrainStorageSerializer, services));
+        _usual = new(() => DefaultJson.For(options.GrainStorageSerializer, services));
+        _binary = new(() => new BinaryStates(Usual, services));
+        _reports = new(_logger);
         _parts = new(() => PartStore.Find(registers));
         _readBack = new(services);
         Versions = new(services.GetServices<StateUpgrade>());
@@ -39,6 +44,9 @@ internal sealed partial class StateCodec : IStateChain
     }
 
     public StateVersions Versions { get; }
+
+    /// <summary>Writes and reads the states that are not binary.</summary>
+    public IGrainStorageSerializer Usual => _usual.Value;
 
     /// <summary>Returns the grain types of this silo that have a name, or whose classes have it.</summary>
     public static List<string> FindTypes(string name, IServiceProvider services)
@@ -88,26 +96,23 @@ internal sealed partial class StateCodec : IStateChain
             record = record with { Payload = renaming.ToPresent(record.Payload) };
         }
 
-        if (!record.IsBinary)
-        {
-            var usual = _options.GrainStorageSerializer.Deserialize<T>(record.Payload);
-            Forget(owner);
-            return usual;
-        }
-
-        var (state, kept) = _binary.Value.Read<T>(record);
-        if (owner is not null)
-        {
-            _binaryOwners.Remember(owner, kept);
-        }
-
-        return state;
+        return record.IsBinary ? ReadBinary<T>(record, owner) : ReadUsual<T>(record, owner);
     }
 
-    /// <summary>Notes that a state has no binary record, so its next write has nothing to keep.</summary>
+    /// <summary>Returns the stored members that the writes of a state keep; null if there are none.</summary>
+    public UnknownMembers? UnknownOf(object owner) =>
+        _jsonOwners.KeptBy(owner)?.Unknown ?? _binaryOwners.KeptBy(owner)?.Unknown;
+
+    /// <summary>Notes that the next write of a state has nothing to keep.</summary>
     public void Forget(object? owner)
     {
-        if (owner is not null && _binary.IsValueCreated)
+        if (owner is null)
+        {
+            return;
+        }
+
+        _jsonOwners.Remember(owner, kept: null);
+        if (_binary.IsValueCreated)
         {
             _binaryOwners.Forget(owner);
         }
@@ -117,9 +122,12 @@ internal sealed partial class StateCodec : IStateChain
     /// True if a write must first read the stored record, to learn which members it has to keep. A grain that Orleans
     /// has migrated arrives with its state, and without a read.
     /// </summary>
-    public bool MustReadFirst<T>(IGrainState<T> owner, GrainType type) => owner.ETag is not null && (IsBinary(type)
-        ? !_binaryOwners.Contains(owner)
-        : _binary.IsValueCreated && _binaryOwners.MayMissMembers(owner));
+    public bool MustReadFirst<T>(IGrainState<T> owner, GrainType type) => owner.ETag is not null
+        && (IsBinary(type)
+            ? !_binaryOwners.Contains(owner)
+            : !_jsonOwners.Contains(owner) && !_binaryOwners.Contains(owner)
+                && ((owner is GrainState<T> && Usual is DefaultJson)
+                    || _jsonOwners.MayMissMembers(owner) || _binaryOwners.MayMissMembers(owner)));
 
     /// <summary>Returns the version that the next write of a state stores.</summary>
     public int ChooseVersion<T>(IGrainState<T> owner) => StateClass.Of<T>().IsFirst
@@ -149,6 +157,12 @@ internal sealed partial class StateCodec : IStateChain
         {
             _binaryOwners.Remember(owner, kept: null);
         }
+        else if (owner.ETag is null && !record.IsBinary && !_jsonOwners.Contains(owner))
+        {
+            _jsonOwners.Remember(owner, kept: null);
+        }
+
+        _reports.AfterWrite(UnknownOf(owner));
 
         // A state above a limit stays unpacked, and is then refused. So no limit depends on how well it packs.
         return record.Encode(packs: parts is { Packs: true } && record.Length <= parts.ValueBytesMax
@@ -172,9 +186,7 @@ internal sealed partial class StateCodec : IStateChain
             return WriteDowngraded(state, write);
         }
 
-        var record = write.IsBinary
-            ? _binary.Value.Write(state, fullName: null, _binaryOwners.KeptBy(write.Owner))
-            : WriteUsual(state, write.Owner);
+        var record = write.IsBinary ? WriteBinary(state, write.Owner) : WriteUsual(state, write.Owner);
         return record with { Version = own.Version };
     }
 
@@ -218,7 +230,10 @@ internal sealed partial class StateCodec : IStateChain
             _readBack.RequireSame(this, owner.State, write, record);
         }
 
-        _readBack.RunOnce(this, _options.GrainStorageSerializer, owner.State, record);
+        if (!record.IsBinary && Usual is not DefaultJson && owner is not RehearsedState<T>)
+        {
+            _readBack.RequireReadable(this, owner.State, record);
+        }
     }
 
     /// <summary>The next read must give what it would give without the downgrade (rule V2).</summary>
@@ -246,14 +261,46 @@ internal sealed partial class StateCodec : IStateChain
         return record;
     }
 
-    /// <summary>
-    /// The binary serializer keeps private members, which JSON does not. So the way back is checked too.
-    /// </summary>
+    private T? ReadUsual<T>(GrainStateRecord record, object? owner)
+    {
+        var (state, carried) = Usual is DefaultJson json
+            ? json.Read<T>(record.Payload, isWritten: owner is not null)
+            : (Usual.Deserialize<T>(record.Payload), null);
+        Forget(owner);
+        if (carried is not null)
+        {
+            _jsonOwners.Remember(owner!, carried);
+            _reports.AfterRead(carried.Unknown);
+        }
+
+        return state;
+    }
+
+    private T? ReadBinary<T>(GrainStateRecord record, object? owner)
+    {
+        var (state, kept) = _binary.Value.Read<T>(record);
+        _reports.AfterRead(kept?.Unknown);
+        if (owner is not null)
+        {
+            _jsonOwners.Forget(owner);
+            _binaryOwners.Remember(owner, kept);
+        }
+
+        return state;
+    }
+
+    private GrainStateRecord WriteBinary<T>(T? state, object owner)
+    {
+        _jsonOwners.KeptBy(owner)?.Unknown.RequireEmpty("it uses the Binary serializer");
+        return _binary.Value.Write(state, fullName: null, _binaryOwners.KeptBy(owner));
+    }
+
+    /// <summary>The binary serializer may keep more than the usual one. So the way back is checked too.</summary>
     private GrainStateRecord WriteUsual<T>(T? state, object owner)
     {
         if (_binary.IsValueCreated && _binaryOwners.Contains(owner))
         {
-            _binaryOwners.KeptBy(owner)?.RequireEmpty("it uses the Default serializer");
+            _binaryOwners.KeptBy(owner)?.Unknown.RequireEmpty("it uses the Default serializer");
             if (_binary.Value.FindLossOnWayBack(state) is { } loss)
             {
                 throw new InvalidDataException(
@@ -261,10 +308,12 @@ internal sealed partial class StateCodec : IStateChain
                     "for example with [JsonProperty], or keep this grain type on Binary.");
             }
 
-            _binaryOwners.Forget(owner);
+            Forget(owner);
         }
 
-        var payload = _options.GrainStorageSerializer.Serialize(state).ToMemory();
+        var payload = Usual is DefaultJson json
+            ? json.Write(state, _jsonOwners.KeptBy(owner))
+            : Usual.Serialize(state).ToMemory();
         return new(Cleared: false, FullName: null, StateClass.Of<T>().Renaming?.ToStored(payload) ?? payload);
     }
 

@@ -71,12 +71,12 @@ internal sealed class StorageParts : SiloMove
 
     private MovingGrainStorage Move(IGrainStorage target, IServiceProvider services)
     {
-        var (name, serializer) = (Options.MoveFrom!, Options.GrainStorageSerializer);
+        var name = Options.MoveFrom!;
         var source = new Lazy<IGrainStorage>(() => services.GetRequiredKeyedService<IGrainStorage>(name));
-        var change = new Lazy<SerializerChange>(() => SerializerChange.From(source.Value, name, serializer, services));
+        var change = new Lazy<SerializerChange>(() => SerializerChange.From(source.Value, name, Codec.Usual, services));
         var proof = new MoveProof(change, Gate, services.GetRequiredService<ILogger<MoveProof>>());
         Watch.Converts = () => change.Value.IsOtherKind;
-        return new(source, target, Gate, serializer, Activators, proof)
+        return new(source, target, Gate, Options.GrainStorageSerializer, Activators, proof)
         {
             GuardTransactions = Options.GuardTransactions,
         };

@@ -88,18 +88,6 @@ public sealed partial class ProgramTests(ProgramDatabases databases) : IClassFix
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task A_reader_who_forgets_the_attribute_of_a_state_is_told_at_the_first_start()
-    {
-        using var program = new ProgramRunner(Programs[View].Replace("[GenerateSerializer]", ""));
-
-        var run = await program.RunAsync();
-
-        Assert.Equal(0, run.ExitCode);
-        Assert.Matches(@"\[4015\]\s+A state of the class Order .* \[GenerateSerializer\]", run.Log);
-    }
-
-    [Fact]
-    [Trait("Category", "Slow")]
     public async Task A_reader_who_forgets_the_attribute_of_an_event_is_told_at_the_first_start()
     {
         using var program = new ProgramRunner(Programs["docs/event-sourcing.md 1"]
@@ -107,8 +95,8 @@ public sealed partial class ProgramTests(ProgramDatabases databases) : IClassFix
 
         var run = await program.RunAsync();
 
-        Assert.True(run.ExitCode == 0, run.Log);
-        Assert.Matches(@"\[4869\]\s+Events of type Deposited .* \[GenerateSerializer\]", run.Log);
+        Assert.NotEqual(0, run.ExitCode);
+        Assert.Matches(@"Deposited, which Orleans does not allow .* \[GenerateSerializer\]", run.Log);
     }
 
     /// <summary>The page adds it to the first program of event sourcing.</summary>

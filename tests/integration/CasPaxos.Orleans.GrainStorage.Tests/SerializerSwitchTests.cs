@@ -39,14 +39,14 @@ public sealed class SerializerSwitchTests(SharedDatabases databases)
 
         var (forgetful, secret) = (GrainId.Create("listener", "2"), GrainId.Create("listener", "3"));
         await json.WriteStateAsync("s", forgetful, new GrainState<Forgetful>(new() { Note = "kept" }));
-        await binary.WriteStateAsync("s", secret, new GrainState<Secretive>(new("kept")));
+        await binary.WriteStateAsync("s", secret, new GrainState<NotForJson>(new() { Note = "kept" }));
         var there = await Assert.ThrowsAsync<ArgumentException>(() => RewriteAsync<Forgetful>(binary, forgetful));
-        var home = await Assert.ThrowsAsync<ArgumentException>(() => RewriteAsync<Secretive>(json, secret));
+        var home = await Assert.ThrowsAsync<ArgumentException>(() => RewriteAsync<NotForJson>(json, secret));
 
         Assert.Contains("Forgetful.Note", there.Message, StringComparison.Ordinal);
-        Assert.Contains("Secretive._secret", home.Message, StringComparison.Ordinal);
+        Assert.Contains("NotForJson.Note", home.Message, StringComparison.Ordinal);
         Assert.Equal("kept", (await RewriteAsync<Forgetful>(json, forgetful)).Note);
-        Assert.Equal("kept", (await RewriteAsync<Secretive>(binary, secret)).Tell());
+        Assert.Equal("kept", (await RewriteAsync<NotForJson>(binary, secret)).Note);
 
         async Task<byte[]> ReadStoredAsync(GrainId id) => ((Outcome.Applied)await services
             .GetRequiredService<IRegisterClient>()
@@ -109,4 +109,11 @@ public sealed class Secretive
     public Secretive(string secret) => _secret = secret;
 
     public string? Tell() => _secret;
+
+    [GenerateSerializer]
+    internal sealed class NotForJson
+    {
+        [Id(0), Newtonsoft.Json.JsonIgnore]
+        public string? Note { get; set; }
+    }
 }

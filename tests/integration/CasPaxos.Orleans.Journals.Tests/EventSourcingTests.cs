@@ -222,6 +222,14 @@ public sealed class EventSourcingTests(JournalSilos silos)
     }
 
     [Fact]
+    public async Task An_event_is_replayed_as_it_was_raised()
+    {
+        await First.RaiseAsync(new Preset { Number = 0 });
+
+        Assert.Equal([0], (await First.ReactivateAsync()).Numbers);
+    }
+
+    [Fact]
     public async Task An_event_that_cannot_be_read_fails_the_activation_and_is_not_skipped()
     {
         await Log.AppendAsync(new LogBatch("\u0001{ no JSON"u8.ToArray()));

@@ -145,7 +145,7 @@ public sealed class TakeoverTests(JournalSilos silos)
     }
 
     [Fact]
-    public async Task An_event_that_would_lose_a_field_stops_a_takeover_and_otherwise_causes_a_warning()
+    public async Task An_event_that_would_lose_a_field_stops_a_takeover()
     {
         var grain = silos.First.Tally(_key, "Binary");
         silos.Providers[_key] = "LogStorage";
@@ -156,10 +156,8 @@ public sealed class TakeoverTests(JournalSilos silos)
             silos.Providers.TryRemove(_key, out _);
             return silos.Second.Tally(_key, "Binary").LookAsync();
         });
-        await silos.First.Tally(_key).RaiseAsync(new Secretive { Secret = 1 });
 
         Assert.Contains("Secretive.Secret", $"{failure}", StringComparison.Ordinal);
-        Assert.Contains(silos.Logged, line => line.StartsWith("4867", StringComparison.Ordinal));
     }
 
     [Fact]

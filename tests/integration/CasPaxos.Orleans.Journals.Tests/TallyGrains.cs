@@ -59,15 +59,26 @@ public class Counted
 [GenerateSerializer]
 public sealed class Unserializable : Counted
 {
-    public int Fails => throw new InvalidOperationException($"{Number} has no such value.");
+    [Id(0)]
+    public Dictionary<(int, int), int> ByPair { get; set; } = new() { [(1, 2)] = 3 };
 }
 
 /// <summary>Orleans' serializer keeps its number, and JSON does not.</summary>
 [GenerateSerializer]
 public sealed class Secretive : Counted
 {
-    [Id(0)]
+    [Id(0), Newtonsoft.Json.JsonIgnore]
     internal int Secret { get; set; }
+}
+
+/// <summary>Orleans' JSON would turn its 0 into a 7, and could not read its list.</summary>
+[GenerateSerializer]
+public sealed class Preset : Counted
+{
+    public Preset() => Number = 7;
+
+    [Id(0)]
+    public IReadOnlyList<int> Items { get; private set; } = [1];
 }
 
 /// <summary>JSON does not keep its id, which differs in each instance.</summary>

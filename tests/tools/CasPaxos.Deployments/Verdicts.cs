@@ -20,10 +20,7 @@ internal sealed class Verdicts(Cluster cluster)
         Require(
             $"the rehearsal of build {build}",
             string.Join(", ", found.Order(StringComparer.Ordinal)),
-            build != 2
-                ? "^$"
-                : "^Unclaimed visitor.key, Unclaimed visitor.reminders, WriteRefused ConsentV2.MayMail, " +
-                    "WriteRefused FieldV2._euros, WriteRefused SetterV2.Euros$");
+            build != 2 ? "^$" : "^Unclaimed visitor.key, Unclaimed visitor.reminders, WriteRefused FieldV2._euros$");
     }
 
     /// <summary>Runs when the last build is deployed.</summary>

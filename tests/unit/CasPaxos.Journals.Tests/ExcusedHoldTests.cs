@@ -91,10 +91,22 @@ public sealed class ExcusedHoldTests
     });
 
     [Fact]
+    public void An_event_that_the_serializer_of_the_application_cannot_read_is_never_raised() => Play(() =>
+    {
+        var events = new Deployment(SnapshotEvents: 0) { Serializer = new PickySerializer() }.Open(_process);
+
+        Assert.Throws<InvalidDataException>(() => events.Encode("bad"));
+        Enumerable.Range(0, 200).ToList().ForEach(_ => events.Encode("good"));
+
+        Assert.Throws<InvalidDataException>(() => events.Encode("bad"));
+        return Task.CompletedTask;
+    });
+
+    [Fact]
     public void A_serializer_that_encrypts_holds_the_trim_back_only_for_a_lost_member() => Play(async () =>
     {
         var options = new CasPaxosLogConsistencyOptions { GrainStorageSerializer = new SaltedJson() };
-        var build = new RunningBuild(typeof(Builds), typeof(Ledger), typeof(Sale), options, Builds.Binary);
+        var build = new RunningBuild(typeof(Builds), typeof(Ledger), typeof(Sale), options, Builds.Services);
         var log = _process.OpenLog(Activation.LogName);
         var payload = options.GrainStorageSerializer.Serialize(new Sale(1, "sale", 2, 3));
         var marks = build.Marks.AddTo(ImmutableSortedDictionary<string, string>.Empty, [new Sale(1, "sale", 2, 3)]);
@@ -112,7 +124,7 @@ public sealed class ExcusedHoldTests
     public void A_serializer_that_encrypts_holds_the_trim_back_for_events_without_marks() => Play(async () =>
     {
         var options = new CasPaxosLogConsistencyOptions { GrainStorageSerializer = new SaltedJson() };
-        var build = new RunningBuild(typeof(Builds), typeof(Ledger), typeof(Sale), options, Builds.Binary);
+        var build = new RunningBuild(typeof(Builds), typeof(Ledger), typeof(Sale), options, Builds.Services);
         var log = _process.OpenLog(Activation.LogName);
         var plain = options.GrainStorageSerializer.Serialize(new Sale(1, "sale", 2, 3));
         var generic = options.GrainStorageSerializer.Serialize(new Boxed<int>(1));
@@ -157,7 +169,7 @@ public sealed class ExcusedHoldTests
     public void A_computed_property_with_another_value_is_lost_unless_it_differs_each_time()
     {
         var options = new CasPaxosLogConsistencyOptions { GrainStorageSerializer = new PlainJson() };
-        var build = new RunningBuild(typeof(Builds), typeof(Offer), typeof(Ping), options, Builds.Binary);
+        var build = new RunningBuild(typeof(Builds), typeof(Offer), typeof(Ping), options, Builds.Services);
         var stored = ImmutableSortedDictionary<string, string>.Empty.Add("state", "Day IsOver");
 
         var lost = Assert.Single(build.FindLosses<Offer>(null!, new BinaryData("""{"Day":1,"IsOver":false}""")));
@@ -182,7 +194,7 @@ public sealed class ExcusedHoldTests
         new() { GrainStorageSerializer = new PlainJson(), SnapshotEvents = 2, KeepEvents = 1 };
 
     private static RunningBuild NewBuild(Type? grain = null, Type? state = null) =>
-        new(grain ?? typeof(Builds), state ?? typeof(Ledger), typeof(Sale), NewOptions(), Builds.Binary);
+        new(grain ?? typeof(Builds), state ?? typeof(Ledger), typeof(Sale), NewOptions(), Builds.Services);
 
     private static void Add(Ledger ledger, Sale sale) => ledger.Sum += sale.Amount;
 

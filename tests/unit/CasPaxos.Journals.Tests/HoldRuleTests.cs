@@ -78,7 +78,7 @@ public sealed class HoldRuleTests
     public void A_stored_value_that_is_now_computed_is_lost_if_it_differs(int total, string lost)
     {
         var options = new CasPaxosLogConsistencyOptions { GrainStorageSerializer = new PlainJson() };
-        var build = new RunningBuild(typeof(Builds), typeof(Line), typeof(Computed), options, Builds.Binary);
+        var build = new RunningBuild(typeof(Builds), typeof(Line), typeof(Computed), options, Builds.Services);
 
         var holds = build.FindLosses<Computed>(null!, new BinaryData($$"""{"Count":2,"Total":{{total}}}"""));
 

@@ -1,6 +1,7 @@
 using System.Reflection;
 using CasPaxos.Logs;
 using CasPaxos.Orleans.Storage;
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.EventSourcing;
 using Orleans.Serialization;
 using Orleans.Storage;
@@ -15,10 +16,12 @@ internal sealed class RunningBuild
     private readonly CasPaxosLogConsistencyOptions _options;
     private readonly Type _state;
 
-    public RunningBuild(Type grain, Type state, Type events, CasPaxosLogConsistencyOptions options, Serializer binary)
+    public RunningBuild(
+        Type grain, Type state, Type events, CasPaxosLogConsistencyOptions options, IServiceProvider services)
     {
         (_options, _state) = (options, state);
-        Inspector = options.GrainStorageSerializer is OrleansGrainStorageSerializer ? new(binary) : null;
+        Serializer = DefaultJson.For(options.GrainStorageSerializer, services);
+        Inspector = Serializer is OrleansGrainStorageSerializer ? new(services.GetRequiredService<Serializer>()) : null;
         Id = string.Concat(new[] { grain, state, events }.Select(one => $"{one.Module.ModuleVersionId:N}").Distinct());
         Effects = options.SnapshotEvents == 0 ? null : new(type => FindOverload(grain, state, type), IsAccepted);
         Marks = new(state, options.SnapshotVersion, isBinary: Inspector is not null)
@@ -30,6 +33,9 @@ internal sealed class RunningBuild
 
     /// <summary>Changes when the assembly of the grain, the state or the events does.</summary>
     public string Id { get; init; }
+
+    /// <summary>Writes and reads the events.</summary>
+    public IGrainStorageSerializer Serializer { get; }
 
     /// <summary>Null unless the events have Orleans' binary serializer.</summary>
     public BinaryInspector? Inspector { get; }
@@ -43,6 +49,8 @@ internal sealed class RunningBuild
 
     public bool Trims => _options is not { KeepEvents: null, KeepEventsFor: null };
 
+    private IGrainStorageSerializer Configured => _options.GrainStorageSerializer;
+
     public bool IsAccepted(TrimHold hold) => HoldRules.IsAccepted(hold, _options.AcceptedChanges);
 
     /// <summary>Returns what a stored event or state has, and this build would lose without consent.</summary>
@@ -51,7 +59,7 @@ internal sealed class RunningBuild
         var holds = Inspector is not null
             ? Inspector.Inspect(typeof(T), payload)
                 .SelectMany(one => Marks.Name(log.Root.Metadata, new(HoldCause.LostMember, one.Type, one.Member)))
-            : PayloadComparison.FindLosses<T>(_options.GrainStorageSerializer, payload)
+            : PayloadComparison.FindLosses<T>(Serializer, payload)
                 .SelectMany(loss => Judge<T>(log, payload, loss));
         return holds.Where(hold => !IsAccepted(hold));
     }
@@ -80,14 +88,13 @@ internal sealed class RunningBuild
 
     private IEnumerable<TrimHold> Judge<T>(LogState log, ReadOnlyMemory<byte> payload, MemberLoss loss)
     {
-        var serializer = _options.GrainStorageSerializer;
         if (loss.Kind == LossKind.Unchecked)
         {
             // A new member makes a payload longer, and encryption changes it each time. The marks name lost members.
             var written = Rewrite<T>(payload);
             var isExcused = written.Length > payload.Length
                 || (written.Length == payload.Length && !written.Span.SequenceEqual(Rewrite<T>(written).Span));
-            var hold = new TrimHold(HoldCause.UnknownFormat, MemberLoss.NameOf(serializer.GetType()));
+            var hold = new TrimHold(HoldCause.UnknownFormat, MemberLoss.NameOf(Configured.GetType()));
             return isExcused && Marks.HasOwnSerializer && !IsAccepted(hold) && CanBeMarked<T>(log, payload)
                 ? [hold with { IsExcused = true }, .. Marks.FindLostInEvents(log.Root.Metadata)]
                 : [hold];
@@ -95,16 +102,16 @@ internal sealed class RunningBuild
 
         // A property that differs each time holds no data. Any other may have been a stored member for its writer.
         var wasComputed = loss.Kind == LossKind.Recomputed
-            && PayloadComparison.FindLosses<T>(serializer, Rewrite<T>(payload)).Contains(loss);
+            && PayloadComparison.FindLosses<T>(Serializer, Rewrite<T>(payload)).Contains(loss);
         return wasComputed ? [] : [new(HoldCause.LostMember, loss.Type, loss.Member)];
     }
 
     /// <summary>Release 0.5 has not marked the events of such a serializer, and no build marks generic ones.</summary>
     private bool CanBeMarked<T>(LogState log, ReadOnlyMemory<byte> payload) =>
         !EffectMarks.IsUnrecorded(log.Root.Metadata) && (typeof(T) == _state
-            || _options.GrainStorageSerializer.Deserialize<T>(new BinaryData(payload))?.GetType()
+            || Serializer.Deserialize<T>(new BinaryData(payload))?.GetType()
                 is not { IsGenericType: true });
 
-    private ReadOnlyMemory<byte> Rewrite<T>(ReadOnlyMemory<byte> payload) => _options.GrainStorageSerializer
-        .Serialize(_options.GrainStorageSerializer.Deserialize<T>(new BinaryData(payload))).ToMemory();
+    private ReadOnlyMemory<byte> Rewrite<T>(ReadOnlyMemory<byte> payload) => Serializer
+        .Serialize(Serializer.Deserialize<T>(new BinaryData(payload))).ToMemory();
 }

@@ -46,8 +46,7 @@ internal sealed class JournalCheck<TView, TEvent>(
     /// <summary>Silent, because the exceptions in its log events may quote stored values.</summary>
     private readonly EventReports _reports = new(NullLogger.Instance);
 
-    private readonly RunningBuild _build =
-        new(grainClass, typeof(TView), typeof(TEvent), options, services.GetRequiredService<Serializer>());
+    private readonly RunningBuild _build = new(grainClass, typeof(TView), typeof(TEvent), options, services);
 
     public async Task<IReadOnlyCollection<Observation>> RunAsync(Log log, LogState state, CancellationToken stop)
     {
@@ -159,7 +158,7 @@ internal sealed class JournalCheck<TView, TEvent>(
     {
         try
         {
-            options.GrainStorageSerializer.Deserialize<T>(new BinaryData(payload));
+            _build.Serializer.Deserialize<T>(new BinaryData(payload));
             return [];
         }
         catch (Exception failure) when (failure is not OutOfMemoryException)

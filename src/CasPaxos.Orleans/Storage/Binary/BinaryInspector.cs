@@ -20,6 +20,10 @@ internal enum MemberProblemKind
 /// <param name="Reason">Continues a sentence that begins with the member, and gives the remedy.</param>
 internal sealed record MemberProblem(MemberProblemKind Kind, string Type, string Member, string Reason)
 {
+    public static MemberProblem Dropped(string type, string member) => new(MemberProblemKind.Dropped, type, member,
+        "is stored, but this build does not have it. Deploy a build that has it, or discard it with " +
+        $"[RemovedMembers(\"{member}\")] on the type.");
+
     public override string ToString() => Member is "" ? $"{Type} {Reason}" : $"{Type}.{Member} {Reason}";
 }
 

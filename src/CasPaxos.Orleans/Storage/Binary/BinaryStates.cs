@@ -21,8 +21,6 @@ internal sealed partial class BinaryStates
         "Give each type [GenerateSerializer], and each member an [Id], or keep this grain type on the " +
         "Default serializer.";
 
-    private readonly ConcurrentDictionary<MemberProblem, bool> _reported = [];
-    private readonly ConcurrentDictionary<MemberProblem, bool> _reportedReplaced = [];
     private readonly ConcurrentDictionary<Type, bool> _proven = [];
     private readonly Serializer _serializer;
     private readonly BinaryInspector _inspector;
@@ -42,7 +40,8 @@ internal sealed partial class BinaryStates
         _logger = services.GetRequiredService<ILogger<BinaryStates>>();
         _inspector = new(_serializer);
         _checked = new(_serializer, _inspector);
-        _unstored = new(isNewtonsoft: usual is JsonGrainStorageSerializer or OrleansGrainStorageSerializer);
+        _unstored = new(
+            isNewtonsoft: usual is DefaultJson or JsonGrainStorageSerializer or OrleansGrainStorageSerializer);
         Reader = new OrleansGrainStorageSerializer(_serializer);
         (_there, _back) = (new(usual, Reader, usual), new(Reader, usual, Reader));
 
@@ -55,19 +54,7 @@ internal sealed partial class BinaryStates
     public IGrainStorageSerializer Reader { get; }
 
     /// <inheritdoc cref="CheckedReader.Read"/>
-    public (T? State, KeptMembers? Kept) Read<T>(GrainStateRecord record)
-    {
-        var read = _checked.Read<T>(record);
-        foreach (var member in read.Kept?.Members ?? [])
-        {
-            if (_reported.TryAdd(member, true))
-            {
-                LogUnknownMember(member.Type, member.Member);
-            }
-        }
-
-        return read;
-    }
+    public (T? State, KeptMembers? Kept) Read<T>(GrainStateRecord record) => _checked.Read<T>(record);
 
     /// <exception cref="InvalidDataException">The state would lose a member, or cannot be serialized.</exception>
     public GrainStateRecord Write<T>(T state, string? fullName, KeptMembers? kept = null)
@@ -97,11 +84,6 @@ internal sealed partial class BinaryStates
             new ShapeComparison(_inspector, new(shape, isShared: false), typeof(T), payload),
             kept.Locate(state, session.ReferencedObjects));
         _checked.Read<T>(whole); // Orleans has not written this payload, so prove that it can read it.
-        foreach (var member in kept.Replaced.Where(one => _reportedReplaced.TryAdd(one, true)))
-        {
-            LogReplaced(member.Type, member.Member);
-        }
-
         return whole;
     }
 
@@ -183,15 +165,4 @@ internal sealed partial class BinaryStates
         "Give each member an [Id]. For a cache, mark the field with [NonSerialized] and the property with " +
         "[JsonIgnore].")]
     private partial void LogDoubt(string type, string member);
-
-    [LoggerMessage(4030, LogLevel.Warning,
-        "Stored states have the member {Type}.{Member}, which this application version lacks. Writes keep its value. " +
-        "If it was removed on purpose, name it in [RemovedMembers] on the type.")]
-    private partial void LogUnknownMember(string type, string member);
-
-    [LoggerMessage(4031, LogLevel.Warning,
-        "A write has removed a {Type} with the stored member {Member}, which this application version lacks, and has " +
-        "added another one without it. If the new one is meant as an edited copy, give the type a member named Id, " +
-        "or deploy a version that has the member.")]
-    private partial void LogReplaced(string type, string member);
 }

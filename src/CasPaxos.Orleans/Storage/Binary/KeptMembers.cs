@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using System.Text;
 using Orleans.Serialization.Session;
 using Orleans.Serialization.WireProtocol;
@@ -6,25 +5,14 @@ using Orleans.Serialization.WireProtocol;
 namespace CasPaxos.Orleans.Storage;
 
 /// <summary>
-/// The stored members of one state that this build does not have. Each write puts them back, so that a rollback loses
+/// The members of one binary state that this build does not have. Each write puts them back, so that a rollback loses
 /// nothing of a newer build.
 /// </summary>
-/// <remarks>
-/// The members of the state itself stay with the state. Those of an inner item stay with that item, or with what
-/// <see cref="ItemMatcher"/> finds to be its copy. Any other item that is gone counts as deleted.
-/// </remarks>
 internal sealed class KeptMembers
 {
     private readonly ShapeComparison _read;
-    private readonly PayloadTree _asRead;
+    private readonly WireNodes _asRead;
     private readonly HashSet<WireTypeName?> _storedNames;
-    private readonly HashSet<Type> _ownerTypes;
-
-    /// <summary>The members of each object that the state has had. It may leave the state and return later.</summary>
-    private readonly ConditionalWeakTable<object, UnknownField[]> _byObject = [];
-
-    /// <summary>The state at its last read or write.</summary>
-    private PayloadTree _last;
 
     /// <param name="read">The stored record, compared with this build.</param>
     /// <param name="objects">The objects that were read from it, by the positions of their fields.</param>
@@ -42,22 +30,18 @@ internal sealed class KeptMembers
         }
 
         _storedNames = [.. fields.Select(static one => one.Type)];
-        _ownerTypes = [.. read.UnknownFields.Select(one => read.Objects[one.Owner].Present.Runtime!)];
-        _last = _asRead = new(read, instances);
-        var unknown = read.UnknownFields.ToLookup(static one => one.Owner);
-        _asRead.Items.ForEach(item => Remember(item, [.. unknown[item.Field]]));
+        _asRead = new(read, instances);
+        Unknown = new(_asRead.Root);
     }
 
-    public IEnumerable<MemberProblem> Members => _read.UnknownFields.Select(static one => one.Loss);
-
-    /// <summary>The members that the last write has deleted with an item, while it added one of that type.</summary>
-    public IReadOnlyList<MemberProblem> Replaced { get; private set; } = [];
+    public UnknownMembers Unknown { get; }
 
     /// <summary>Returns the objects of a state that was just written, by the positions of their fields.</summary>
     public Dictionary<int, object> Locate(object state, ReferencedObjectCollection written)
     {
         var objects = new Dictionary<int, object>();
-        foreach (var value in StateGraph.ObjectsOf(state).Union(_asRead.Originals, ReferenceEqualityComparer.Instance))
+        var originals = Unknown.AsRead.Originals;
+        foreach (var value in StateGraph.ObjectsOf(state).Union(originals, ReferenceEqualityComparer.Instance))
         {
             if (written.GetOrAddReference(value!, out var position))
             {
@@ -67,10 +51,6 @@ internal sealed class KeptMembers
 
         return objects;
     }
-
-    /// <summary>Refuses a write that cannot keep the members, unless they are all empty.</summary>
-    /// <exception cref="InvalidDataException">A member has a value.</exception>
-    public void RequireEmpty(string cause) => RequireEmpty(_last.Items, cause);
 
     /// <summary>Adds the members to a record that this build has just written.</summary>
     /// <param name="record">The record.</param>
@@ -82,27 +62,27 @@ internal sealed class KeptMembers
         if (written.Root is null || written.Problems.Count > 0
             || (written.Declared != _read.Declared && RootTypeOf(written) != RootTypeOf(_read)))
         {
-            RequireEmpty("the state now has another type");
+            Unknown.RequireEmpty("the state now has another type");
             return record;
         }
 
         var typeNumbers = written.Root.Flatten().Select(one => FindTypeNumber(one, written)).OfType<int>().ToList();
-        var now = new PayloadTree(written, objects, _asRead);
-        PassOn(now);
-        now.Items.ForEach(item => Insert(item, written.Objects[item.Field].Stored));
-        var writer = new WireWriter(written.Root, FindPresentFields(now));
-        if (now.Items.SelectMany(static one => one.Unknown!).Any(RefersToType) || typeNumbers.Exists(
+        var nodes = new WireNodes(written, objects);
+        var now = Unknown.Follow(nodes.Root);
+        now.Items.ForEach(item => Insert(item, nodes.FieldOf(item), written));
+        var writer = new WireWriter(written.Root, FindPresentFields(now, nodes));
+        if (now.Items.SelectMany(FieldsOf).Any(RefersToType) || typeNumbers.Exists(
             number => writer.Named.ElementAtOrDefault(number - 1) is not { } name
                 || name.Number != number || _storedNames.Contains(name)))
         {
-            RequireEmpty(now.Items, "the state contains a System.Type");
+            UnknownMembers.RequireEmpty(now.Items, "the state contains a System.Type");
             return record;
         }
 
         var lines = writer.Named
             .Select(name => (_storedNames.Contains(name) ? _read : written).Shape.Resolve(name, ShapeType.Unknown))
             .Prepend(written.Shape.Root).Select(ShapeLine.Write);
-        _last = now;
+        Unknown.Accept(now);
         return record with { Payload = writer.ToArray(), Shape = Encoding.UTF8.GetBytes(string.Join('\n', lines)) };
     }
 
@@ -116,22 +96,14 @@ internal sealed class KeptMembers
             ? (int)number.Number
             : null;
 
-    private static IEnumerable<MemberProblem> ListValues(IEnumerable<PayloadItem> items) => items
-        .SelectMany(static one => one.Unknown!).Where(static one => !one.Field.IsEmpty).Select(static one => one.Loss);
+    private static IEnumerable<UnknownField> FieldsOf(PayloadItem item) => item.Unknown!.Cast<UnknownField>();
 
-    private static void RequireEmpty(List<PayloadItem> items, string cause)
+    private static void Insert(PayloadItem item, WireField owner, ShapeComparison written)
     {
-        if (ListValues(items).FirstOrDefault() is { } lost)
+        var type = written.Objects[owner].Stored;
+        foreach (var (_, index, field, member, _) in FieldsOf(item))
         {
-            throw new InvalidDataException($"{lost} This write cannot keep it, because {cause}.");
-        }
-    }
-
-    private static void Insert(PayloadItem owner, ShapeType type)
-    {
-        foreach (var (_, index, field, member, _) in owner.Unknown!)
-        {
-            var group = owner.Field.Groups[index];
+            var group = owner.Groups[index];
             group.Insert(group.FindLastIndex(one => one.Id <= field.Id) + 1, field);
             if (type.Find(index, field.Id) is null)
             {
@@ -143,61 +115,14 @@ internal sealed class KeptMembers
     private bool RefersToType(UnknownField unknown) =>
         unknown.Field.Content.Flatten().Exists(one => FindTypeNumber(one.Content, _read) is not null);
 
-    private void Remember(PayloadItem item, UnknownField[] fields)
-    {
-        item.Unknown = item.Instance is not null && _ownerTypes.Contains(item.Type)
-            ? _byObject.GetOrAdd(item.Instance, fields)
-            : fields;
-    }
-
-    /// <summary>Gives each item the members that it had before, itself or as its original.</summary>
-    private void PassOn(PayloadTree now)
-    {
-        var matcher = new ItemMatcher(_last, now);
-        var copied = FindInTransactions(now);
-        now.Items.ForEach(item => Remember(
-            item, copied.GetValueOrDefault(item.Field) ?? matcher.PartnerOf(item)?.Unknown ?? []));
-
-        var kept = now.Items.Select(static one => one.Unknown).ToHashSet();
-        var added = now.Items.Where(one => matcher.PartnerOf(one) is null).Select(static one => one.Type).ToHashSet();
-        var replaced = _last.Items.Where(
-            one => !kept.Contains(one.Unknown) && (one.Parent is null || added.Contains(one.Type)));
-        Replaced = [.. ListValues(replaced).Distinct()];
-    }
-
-    /// <summary>Each transaction edits a deep copy of the latest state, which is stored beside that one.</summary>
-    private Dictionary<WireField, UnknownField[]> FindInTransactions(PayloadTree now)
-    {
-        var found = new Dictionary<WireField, UnknownField[]>();
-        var former = _last.Items.FindAll(static one => one.IsTransactionalState);
-        if (former is not [.., var latest])
-        {
-            return found;
-        }
-
-        var unknown = _last.Items.ToDictionary(static one => one.Field, static one => one.Unknown!);
-        foreach (var copy in now.Items.Where(
-            one => one.IsTransactionalState && !former.Exists(was => ItemMatcher.AreSameObject(was, one))))
-        {
-            var tree = now.Below(copy);
-            var matcher = new ItemMatcher(_last.Below(latest), tree);
-            foreach (var item in tree.Items)
-            {
-                found[item.Field] = matcher.PartnerOf(item) is { } was ? unknown[was.Field] : [];
-            }
-        }
-
-        return found;
-    }
-
     /// <summary>An unknown member may refer to an object of a known one, and must then show its edits.</summary>
-    private Dictionary<WireField, WireField> FindPresentFields(PayloadTree now) => _asRead.Items
+    private Dictionary<WireField, WireField> FindPresentFields(PayloadTree now, WireNodes nodes) => Unknown.AsRead.Items
         .Where(static one => one.Instance is not null)
         .Join(
             now.Items,
             static was => was.Instance,
             static same => same.Instance,
-            static (was, same) => (Stored: was.Field, Present: same.Field),
+            (was, same) => (Stored: _asRead.FieldOf(was), Present: nodes.FieldOf(same)),
             ReferenceEqualityComparer.Instance)
         .DistinctBy(static pair => pair.Stored).ToDictionary();
 }

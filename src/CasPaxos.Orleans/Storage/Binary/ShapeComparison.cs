@@ -6,7 +6,12 @@ namespace CasPaxos.Orleans.Storage;
 
 /// <summary>A stored field that the type of its object does not have in this build.</summary>
 internal sealed record UnknownField(
-    WireField Owner, int Group, WireField Field, ShapeMember Member, MemberProblem Loss);
+    WireField Owner, int Group, WireField Field, ShapeMember Member, MemberProblem Loss) : UnknownMember(Loss)
+{
+    public override bool IsEmpty => Field.IsEmpty;
+
+    public override UInt128 Hash => WireNodes.HashOf(Field);
+}
 
 /// <summary>
 /// Walks a payload with the types that have written it and the types that would read it. It follows the stored values,
@@ -312,9 +317,7 @@ internal sealed class ShapeComparison
         }
         else if (!MemberChange.IsRemoved(present, was.Name))
         {
-            var loss = new MemberProblem(MemberProblemKind.Dropped, NameOf(type), was.Name,
-                "is stored, but this build does not have it. Deploy a build that has it, or discard it with " +
-                $"[RemovedMembers(\"{was.Name}\")] on the type.");
+            var loss = MemberProblem.Dropped(NameOf(type), was.Name);
             UnknownFields.Add(new(owner, group, field, was, loss));
             if (!field.IsEmpty)
             {

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 
@@ -29,11 +30,11 @@ internal sealed class JsonPayload(JsonDocument document) : IDisposable
         }
     }
 
-    public static string? IdOf(JsonElement value) => TextOf(value, "$id"u8);
+    public static string? IdOf(JsonElement value) => JsonHead.Of(value).Id;
 
     /// <summary>Returns the .NET type that an object names. A discriminator, which has no assembly, is none.</summary>
     public static string? ClassOf(JsonElement value) =>
-        TextOf(value, "$type"u8) is { } name && name.Contains(',', StringComparison.Ordinal) ? name : null;
+        JsonHead.Of(value).Type?.GetString() is { } name && name.Contains(',', StringComparison.Ordinal) ? name : null;
 
     /// <summary>Returns a list or a byte array without the object that carries its type and id.</summary>
     public static JsonElement Unwrap(JsonElement value) => value.ValueKind == JsonValueKind.Object
@@ -42,25 +43,37 @@ internal sealed class JsonPayload(JsonDocument document) : IDisposable
             ? inner
             : value;
 
-    /// <summary>Returns the object that a reference stands for, and any other value as it is.</summary>
+    public static IEnumerable<JsonElement> ChildrenOf(JsonElement value) => value.ValueKind switch
+    {
+        JsonValueKind.Object => value.EnumerateObject().Select(static one => one.Value),
+        JsonValueKind.Array => value.EnumerateArray(),
+        _ => [],
+    };
+
+    /// <summary>Returns the object that a reference or a repetition stands for, and any other value as it is.</summary>
     public JsonElement Resolve(JsonElement value)
     {
-        if (TextOf(value, "$ref"u8) is not { } id)
+        var head = JsonHead.Of(value);
+        if (head.Reference is { } id && Find(id) is { } shared)
         {
-            return value;
+            value = shared;
+            head = JsonHead.Of(value);
         }
 
-        _objects ??= FindObjects();
-        return _objects.GetValueOrDefault(id, value);
+        return head.Original is { } original ? Find(original) ?? value : value;
+    }
+
+    /// <summary>Returns the object that has an id; null if there is none.</summary>
+    public JsonElement? Find(string id) => (_objects ??= FindObjects()).TryGetValue(id, out var found) ? found : null;
+
+    /// <summary>Returns a number above 0 that no other value of this payload has.</summary>
+    public int PositionOf(JsonElement value)
+    {
+        JsonMarshal.GetRawUtf8Value(Root).Overlaps(JsonMarshal.GetRawUtf8Value(value), out var offset);
+        return offset + 1;
     }
 
     public void Dispose() => document.Dispose();
-
-    private static string? TextOf(JsonElement value, ReadOnlySpan<byte> name) =>
-        value.ValueKind == JsonValueKind.Object && value.TryGetProperty(name, out var text)
-        && text.ValueKind == JsonValueKind.String
-            ? text.ToString()
-            : null;
 
     private Dictionary<string, JsonElement> FindObjects()
     {
@@ -73,13 +86,7 @@ internal sealed class JsonPayload(JsonDocument document) : IDisposable
                 objects[id] = value;
             }
 
-            var children = value.ValueKind switch
-            {
-                JsonValueKind.Object => value.EnumerateObject().Select(static one => one.Value),
-                JsonValueKind.Array => value.EnumerateArray(),
-                _ => [],
-            };
-            foreach (var child in children)
+            foreach (var child in ChildrenOf(value))
             {
                 pending.Push(child);
             }

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Reflection;
 
 namespace CasPaxos.Orleans.Storage;
@@ -12,8 +11,6 @@ namespace CasPaxos.Orleans.Storage;
 /// </remarks>
 internal sealed class NextRead<T>(IStateChain codec, StateWrite write)
 {
-    private static readonly ConcurrentDictionary<FieldInfo, bool> Declared = [];
-
     /// <param name="state">The state.</param>
     /// <param name="record">What was written from it.</param>
     /// <param name="upgraded">The stored record of a former version; null if there is none, or it is not known.</param>
@@ -45,18 +42,10 @@ internal sealed class NextRead<T>(IStateChain codec, StateWrite write)
         };
 
         MemberInfo? Find(HashSet<FieldInfo> filled) => StateGraph.FindOtherValue(
-            one => ReadBackCheck.IsIgnored(one) || !(filled.Contains(one) || Declared.GetOrAdd(one, IsDeclared)),
+            one => ReadBackCheck.IsIgnored(one) || !(filled.Contains(one) || StateLayout.IsDeclared(one)),
             state!,
             copy);
     }
-
-    /// <summary>True if a field is public, or is meant to be stored.</summary>
-    private static bool IsDeclared(FieldInfo field) => field.IsPublic || StateLayout.IsLibrary(field.DeclaringType!)
-        || field.DeclaringType!.GetMembers(GeneratedMembers.Declared)
-            .Where(member => GeneratedMembers.NameOf(member) == GeneratedMembers.NameOf(field))
-            .Any(static member => member is PropertyInfo { GetMethod.IsPublic: true } || member.CustomAttributes.Any(
-                static one => one.AttributeType.Name
-                    is nameof(IdAttribute) or "JsonPropertyAttribute" or "JsonIncludeAttribute"));
 
     private static HashSet<FieldInfo> ListDifferences(T? state, T? copy)
     {

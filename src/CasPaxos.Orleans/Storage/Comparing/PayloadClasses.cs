@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Text;
 
 namespace CasPaxos.Orleans.Storage;
 
@@ -14,34 +13,40 @@ internal sealed class PayloadClasses
 
     /// <summary>Hashes, so that a write allocates nothing. A collision only omits a check.</summary>
     private readonly ConcurrentDictionary<(Type State, int Name), bool> _seen = [];
+    private readonly ConcurrentDictionary<Type, bool> _failed = [];
     private int _count;
 
     private static ReadOnlySpan<byte> Marker => "\"$type\":"u8;
 
-    /// <summary>Returns the classes that a payload names, as far as they are loaded.</summary>
-    public static List<Type> List(ReadOnlySpan<byte> payload)
+    /// <summary>True if states of a class with all these names were read back, and none has ever failed.</summary>
+    public bool HasPassed(Type state, ReadOnlySpan<byte> payload)
     {
-        var names = new HashSet<string>();
-        while (TryTakeName(ref payload, out var name))
+        var hasPassed = _seen.ContainsKey((state, 0)) && !_failed.ContainsKey(state);
+        while (hasPassed && _count < NamesMax && TryTakeName(ref payload, out var name))
         {
-            names.Add(Encoding.UTF8.GetString(name));
+            hasPassed = _seen.ContainsKey((state, HashOf(name)));
         }
 
-        return [.. names.Select(JsonContract.FindType).OfType<Type>()];
+        return hasPassed;
     }
 
-    /// <summary>True for the first state of a class, and for one with a name that no earlier one had.</summary>
-    public bool IsNew(Type state, ReadOnlySpan<byte> payload)
+    public void Pass(Type state, ReadOnlySpan<byte> payload)
     {
-        var isNew = TryAdd(state, name: 0);
+        Add(state, name: 0);
         while (_count < NamesMax && TryTakeName(ref payload, out var name))
         {
-            var hash = new HashCode();
-            hash.AddBytes(name);
-            isNew |= TryAdd(state, hash.ToHashCode());
+            Add(state, HashOf(name));
         }
+    }
 
-        return isNew;
+    /// <summary>The cause may be a value, which no name shows. So all later states are read back.</summary>
+    public void Fail(Type state) => _failed.TryAdd(state, true);
+
+    private static int HashOf(ReadOnlySpan<byte> name)
+    {
+        var hash = new HashCode();
+        hash.AddBytes(name);
+        return hash.ToHashCode();
     }
 
     private static bool TryTakeName(ref ReadOnlySpan<byte> rest, out ReadOnlySpan<byte> name)
@@ -52,14 +57,11 @@ internal sealed class PayloadClasses
         return start >= 0;
     }
 
-    private bool TryAdd(Type state, int name)
+    private void Add(Type state, int name)
     {
-        if (_seen.ContainsKey((state, name)) || !_seen.TryAdd((state, name), true))
+        if (_seen.TryAdd((state, name), true))
         {
-            return false;
+            Interlocked.Increment(ref _count);
         }
-
-        Interlocked.Increment(ref _count);
-        return true;
     }
 }

@@ -4,29 +4,26 @@ using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Orleans.Storage;
 
 namespace CasPaxos.Orleans.Storage;
 
 /// <summary>
-/// Reads back the first state of each class that a storage writes, and each that brings a further class, and logs what
-/// would not return. A serializer writes such a state without a word, so the application would learn of it only after
-/// its next start.
+/// Reads back a write that raises a version, because it would replace a sound state (rule V4). With a serializer or
+/// settings of the application, it also reads back the first state of each class, and each that brings a further class.
 /// </summary>
 /// <remarks>
-/// The write goes on. Orleans' own providers store such a state too, an unreadable one can be read after the remedy,
-/// and a lost field may be a cache. Only a write that raises a version is refused, because it would replace a sound
-/// state (rule V4). <see cref="BinaryStates"/> checks the binary serializer.
+/// Such a serializer is used as it is, so a lost member is only logged. But a state that it cannot read is not written.
+/// <see cref="DefaultJson"/> and <see cref="BinaryStates"/> check each of their writes themselves.
 /// </remarks>
 internal sealed partial class ReadBackCheck(IServiceProvider services)
 {
-    public const string KeepIt =
+    private const string KeepIt =
         "Make it a public property with a public setter, or mark it with [JsonProperty], and let the constructor " +
         "add no items. With Orleans' binary serializer, give it an [Id]. If it is a cache, mark it with [JsonIgnore].";
 
     private const string MakeReadable =
         "Give each class [GenerateSerializer] and a public constructor without parameters, or allow it with " +
-        "AddAllowedType.";
+        "AddAllowedType. Assign the result of ToList() instead of a collection expression or a query.";
 
     private static readonly ConcurrentDictionary<FieldInfo, bool> Ignored = [];
 
@@ -76,50 +73,17 @@ internal sealed partial class ReadBackCheck(IServiceProvider services)
             "with [JsonProperty(DefaultValueHandling = DefaultValueHandling.Include, NullValueHandling = " +
             "NullValueHandling.Include)].";
 
-    /// <summary>Checks the record of a state, unless its classes were checked before. Never fails.</summary>
-    public void RunOnce<T>(IStateChain codec, IGrainStorageSerializer serializer, T? state, GrainStateRecord record)
+    /// <summary>Checks what a serializer of the application has written, unless its classes have passed.</summary>
+    /// <exception cref="InvalidDataException">The next read would fail.</exception>
+    public void RequireReadable<T>(IStateChain codec, T? state, GrainStateRecord record)
     {
-        if (record.IsBinary || state?.GetType() is not { } type || !_checked.IsNew(type, record.Payload.Span))
+        // The application cannot change a class of Orleans. The generic ones contain its own classes.
+        if (state?.GetType() is not { } type || (StateLayout.IsOfOrleans(type) && !type.IsGenericType)
+            || _checked.HasPassed(type, record.Payload.Span))
         {
             return;
         }
 
-        try
-        {
-            Run(codec, JsonClassRules.Of(serializer, services), state, record);
-        }
-        catch (Exception failure) when (failure is not OutOfMemoryException)
-        {
-            LogUnchecked(failure, MemberLoss.NameOf(type));
-        }
-    }
-
-    /// <summary>
-    /// True for a field that the application has excluded from serialization, and for those of Orleans' own records.
-    /// The generic ones of these contain the application's state.
-    /// </summary>
-    public static bool IsIgnored(FieldInfo field) => Ignored.GetOrAdd(field, static field =>
-        (!field.DeclaringType!.IsGenericType && JsonClassRules.IsOfOrleans(field.DeclaringType)) || IsCache(field));
-
-    /// <summary>No attribute helps the classes that the compiler or LINQ choose.</summary>
-    private static string? FindHiddenCollection(List<Type> classes) => classes.Exists(
-        static one => one.IsAssignableTo(typeof(System.Collections.IEnumerable))
-            && (one.Name.StartsWith('<') || one is { Namespace: "System.Linq", IsVisible: false }))
-        ? "A member holds a collection expression, an iterator or a query of LINQ, whose class a read cannot create. " +
-            "Declare the member as a List or an array, or assign it the result of ToList()."
-        : null;
-
-    private static bool IsCache(FieldInfo field) => field.DeclaringType!.GetMembers(GeneratedMembers.Declared)
-        .Where(member => GeneratedMembers.NameOf(member) == GeneratedMembers.NameOf(field))
-        .SelectMany(static member => member.GetCustomAttributes())
-        .Where(static one => one is not JsonIgnoreAttribute { Condition: not JsonIgnoreCondition.Always })
-        .Any(static one => one.GetType().Name
-            is "JsonIgnoreAttribute" or "IgnoreDataMemberAttribute" or nameof(NonSerializedAttribute));
-
-    private void Run<T>(IStateChain codec, JsonClassRules? rules, T state, GrainStateRecord record)
-    {
-        var (type, name) = (state!.GetType(), MemberLoss.NameOf(state.GetType()));
-        List<Type> classes = [type, .. PayloadClasses.List(record.Payload.Span)];
         T? copy;
         try
         {
@@ -127,41 +91,57 @@ internal sealed partial class ReadBackCheck(IServiceProvider services)
         }
         catch (Exception failure) when (failure is not OutOfMemoryException)
         {
-            // The message of the exception may quote values of the state, so it stays out of the log.
-            var cause = FindHiddenCollection(classes) ?? rules?.FindRefusal(classes)
-                ?? $"{PayloadComparison.Explain(type, record.Payload, failure)} The serializer throws a " +
-                $"{failure.GetType().Name}. {MakeReadable}";
-            if (_told.TryAdd((type, $"unreadable: {cause}"), true))
-            {
-                LogUnreadable(name, cause);
-            }
-
-            return;
+            _checked.Fail(type);
+            throw new InvalidDataException(ExplainUnreadable(type, record.Payload, failure));
         }
 
-        // The application cannot change a class of Orleans. The generic ones contain its own classes.
-        if (JsonClassRules.IsOfOrleans(type) && !type.IsGenericType)
-        {
-            return;
-        }
-
-        // Values that this state does not have yet are judged by the classes alone.
-        var problems = rules?.FindProblems(classes) ?? [];
-        if (problems is [] && StateGraph.FindDifferenceOutside(IsIgnored, state, copy) is { } loss)
-        {
-            problems.Add($"{loss} {KeepIt}");
-        }
-
-        problems.FindAll(problem => _told.TryAdd((type, problem), true)).ForEach(problem => LogLossy(name, problem));
+        _checked.Pass(type, record.Payload.Span);
+        Compare(state, copy);
     }
 
-    [LoggerMessage(4015, LogLevel.Error,
-        "A state of the class {Type} is written, but cannot be read again, so the next activation of its grain will " +
-        "fail. {Problem}")]
-    private partial void LogUnreadable(string type, string problem);
+    /// <summary>Says why a serializer cannot read what it has written. Its own message may quote values.</summary>
+    public static string ExplainUnreadable(Type type, ReadOnlyMemory<byte> payload, Exception failure)
+    {
+        var loss = PayloadComparison.Explain(type, payload, failure);
+        return $"{MemberLoss.Join(loss.Type, loss.Member)} cannot be stored. The application's serializer would fail " +
+            $"to read it, with a {failure.GetType().Name}. {MakeReadable}";
+    }
+
+    /// <summary>
+    /// True for a field that the application has excluded from serialization, and for those of Orleans' own records.
+    /// The generic ones of these contain the application's state.
+    /// </summary>
+    public static bool IsIgnored(FieldInfo field) => Ignored.GetOrAdd(field, static field =>
+        (!field.DeclaringType!.IsGenericType && StateLayout.IsOfOrleans(field.DeclaringType)) || IsCache(field));
+
+    /// <summary>True if an attribute excludes a field, or the property that it belongs to.</summary>
+    public static bool IsCache(MemberInfo own) => own.DeclaringType!.GetMembers(GeneratedMembers.Declared)
+        .Where(member => GeneratedMembers.NameOf(member) == GeneratedMembers.NameOf(own))
+        .SelectMany(static member => member.GetCustomAttributes())
+        .Where(static one => one is not JsonIgnoreAttribute { Condition: not JsonIgnoreCondition.Always })
+        .Any(static one => one.GetType().Name
+            is "JsonIgnoreAttribute" or "IgnoreDataMemberAttribute" or nameof(NonSerializedAttribute));
+
+    private void Compare(object state, object? copy)
+    {
+        var type = state.GetType();
+        try
+        {
+            if (StateGraph.FindDifferenceOutside(static one => !StoredMembers.HoldsData(one), state, copy) is { } loss
+                && _told.TryAdd((type, loss), true))
+            {
+                LogLossy(MemberLoss.NameOf(type), $"{loss} {KeepIt}");
+            }
+        }
+        catch (Exception failure) when (failure is not OutOfMemoryException)
+        {
+            LogUnchecked(failure, MemberLoss.NameOf(type));
+        }
+    }
 
     [LoggerMessage(4016, LogLevel.Warning,
-        "States of the class {Type} may not be read as they were written. {Problem}")]
+        "The application's own serializer or settings do not read a state of the class {Type} as it was written. " +
+        "{Problem}")]
     private partial void LogLossy(string type, string problem);
 
     [LoggerMessage(4017, LogLevel.Information,

@@ -14,7 +14,7 @@ namespace CasPaxos.Orleans.GrainStorage.Tests;
 /// Reads and writes the binary state of one grain, with <see cref="BinaryStates"/> or a mutant of it. Two types stand
 /// in for one type in two builds. If a payload names them, their aliases end with "-old" and "-new".
 /// </summary>
-internal sealed class BinaryBuild
+internal sealed class BinaryBuild : IStateBuild
 {
     private static readonly ServiceProvider Usual =
         new ServiceCollection().AddLogging().AddSerializer().BuildServiceProvider();
@@ -44,7 +44,9 @@ internal sealed class BinaryBuild
             Encoding.Latin1.GetString(record.Payload.Span).Replace(from, to, StringComparison.Ordinal)),
     };
 
-    public GrainStateRecord Write(object state, int format = 2)
+    public GrainStateRecord Write(object state) => Write(state, format: 2);
+
+    public GrainStateRecord Write(object state, int format)
     {
         var record = (GrainStateRecord)Call("Write", state.GetType(), state, null, null);
         var named = WireField.Parse(record.Payload).Flatten().Select(one => one.Type).Where(one => one?.Number > 0)

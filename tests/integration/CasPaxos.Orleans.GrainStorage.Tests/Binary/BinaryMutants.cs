@@ -58,7 +58,7 @@ public sealed class BinaryMutants
             "binary-new-item-inherits",
             "A new item gets the members of a removed one whose texts are equal.",
             new Patch("ItemMatcher.cs", "(member.Slot, member.Print.Origin)", "(member.Slot, member.Print.Value)"),
-            new Patch("ItemMatcher.cs", "tree.IsOnlyHolder(member)", "member.Shape.Type.Runtime == typeof(string)")),
+            new Patch("ItemMatcher.cs", "tree.IsOnlyHolder(member)", "member.Type == typeof(string)")),
         new(
             "binary-guesses-among-equal-structs",
             "Equal structs get the members of a newer build in their former order.",
@@ -84,7 +84,7 @@ public sealed class BinaryMutants
     {
         Assert.Null(BinaryStateTests.FindViolation(states));
         BinaryChangeTests.CheckChanges(new(states), format: 2);
-        BinaryEditTests.CheckAll(new(states));
-        RandomEditTests.CheckAll(new(states), seeds: 10);
+        EditTests.CheckAll(new BinaryBuild(states));
+        RandomEditTests.CheckAll(new BinaryBuild(states), new BinaryBuild(), seeds: 10);
     }
 }

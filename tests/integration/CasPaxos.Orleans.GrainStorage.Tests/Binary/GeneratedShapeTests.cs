@@ -22,7 +22,7 @@ public sealed class GeneratedShapeTests
     {
         var first = int.Parse(Environment.GetEnvironmentVariable("CASPAXOS_SEED") ?? "0", CultureInfo.InvariantCulture);
         var shapes = Enumerable.Range(first, 64).ToDictionary(seed => seed, seed => new GeneratedShape(seed));
-        var assembly = Compile(shapes.Values.Select(one => Usings + one.Source));
+        var assembly = Compile(shapes.Values.Select(one => Usings + one.Source), "GeneratedShapes", true);
         using var services = new ServiceCollection().AddLogging()
             .AddSerializer(serializer => serializer.AddAssembly(assembly)).BuildServiceProvider();
         var build = new BinaryBuild(services: services);
@@ -73,7 +73,7 @@ public sealed class GeneratedShapeTests
     private static List<string> LeavesOf(object state) => BinaryTextTests.LeavesOf(
         (state as string ?? JsonConvert.SerializeObject(state)).Replace("Renamed", "", StringComparison.Ordinal));
 
-    private static Assembly Compile(IEnumerable<string> sources)
+    internal static Assembly Compile(IEnumerable<string> sources, string name, bool hasSerializers)
     {
         var libraries = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
             .Where(path => Path.GetFileName(path).Split('.')
@@ -81,12 +81,12 @@ public sealed class GeneratedShapeTests
 
         // A concurrent build would occupy the thread pool, and the tests beside this one would time out.
         var compilation = CSharpCompilation.Create(
-            "GeneratedShapes",
+            name,
             sources.Select(source => CSharpSyntaxTree.ParseText(source)),
             libraries.Select(path => MetadataReference.CreateFromFile(path)),
             new(OutputKind.DynamicallyLinkedLibrary, concurrentBuild: false));
         var generators = Assembly.LoadFile(Path.Combine(AppContext.BaseDirectory, "Orleans.CodeGenerator.bin"))
-            .GetExportedTypes().Where(type => type.IsDefined(typeof(GeneratorAttribute)))
+            .GetExportedTypes().Where(type => hasSerializers && type.IsDefined(typeof(GeneratorAttribute)))
             .Select(type => (IIncrementalGenerator)Activator.CreateInstance(type)!).ToArray();
         CSharpGeneratorDriver.Create(generators)
             .RunGeneratorsAndUpdateCompilation(compilation, out var whole, out var remarks);

@@ -42,10 +42,12 @@ internal static class Builds
 {
     public const int Version = 1;
 
-    public static Serializer Binary { get; } = new ServiceCollection()
+    public static IServiceProvider Services { get; } = new ServiceCollection()
         .AddSerializer(static builder => builder.Configure(
             static types => types.FieldCodecs.UnionWith([typeof(LedgerCodec), typeof(ShortLedgerCodec)])))
-        .BuildServiceProvider().GetRequiredService<Serializer>();
+        .BuildServiceProvider();
+
+    public static Serializer Binary { get; } = Services.GetRequiredService<Serializer>();
 
     public static JournalParts<TView, TEvent> Assemble<TView, TEvent>(
         Process process, Build build, int? keepEvents, int version = Version)
@@ -66,7 +68,7 @@ internal static class Builds
             process.OpenLog(Activation.LogName),
             options,
             Binary,
-            new RunningBuild(typeof(Builds), typeof(TView), typeof(TEvent), options, Binary) { Id = id },
+            new RunningBuild(typeof(Builds), typeof(TView), typeof(TEvent), options, Services) { Id = id },
             (view, sale) => Apply(build, view, sale),
             new AgeClock(process.Time, static () => Task.FromResult<DateTimeOffset?[]>([])),
             Deployment.NewReports(),

@@ -11,8 +11,8 @@ namespace CasPaxos.Journals.Tests.Simulated;
 /// <param name="SnapshotEvents">With 0 it reads no snapshot, as release 0.3 reads no lasting one.</param>
 internal sealed record Deployment(int SnapshotEvents)
 {
-    private static readonly Serializer Binary =
-        new ServiceCollection().AddSerializer().BuildServiceProvider().GetRequiredService<Serializer>();
+    private static readonly ServiceProvider Services = new ServiceCollection().AddSerializer().BuildServiceProvider();
+    private static readonly Serializer Binary = Services.GetRequiredService<Serializer>();
 
     /// <summary>Another one discards a cache, just as a new field of the state does.</summary>
     public int SnapshotVersion { get; init; }
@@ -37,7 +37,7 @@ internal sealed record Deployment(int SnapshotEvents)
         };
 
         // The marks get no version, or they would hold most trims back. RolloutRun has those.
-        var build = new RunningBuild(typeof(Activation), typeof(List<string>), typeof(string), options, Binary);
+        var build = new RunningBuild(typeof(Activation), typeof(List<string>), typeof(string), options, Services);
         options.SnapshotVersion = SnapshotVersion;
         var log = process.OpenLog(Activation.LogName);
         var clock = new AgeClock(process.Time, () => Task.FromResult(OtherClocks()));
@@ -62,4 +62,13 @@ internal class TextSerializer : IGrainStorageSerializer
 internal sealed class ForgetfulSerializer : TextSerializer
 {
     protected override List<string> ReadState(string text) => [];
+}
+
+/// <summary>Writes the event "bad", but cannot read it.</summary>
+internal sealed class PickySerializer : IGrainStorageSerializer
+{
+    public BinaryData Serialize<T>(T? input) => new($"{input}");
+
+    public T Deserialize<T>(BinaryData input) =>
+        $"{input}" is not "bad" and var text ? (T)(object)text : throw new FormatException();
 }

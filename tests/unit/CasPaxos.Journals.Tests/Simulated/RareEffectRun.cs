@@ -56,7 +56,7 @@ internal sealed class RareEffectRun
             _process.OpenLog(Activation.LogName),
             options,
             Builds.Binary,
-            new(typeof(Builds), typeof(Ledger), typeof(Sale), options, Builds.Binary)
+            new(typeof(Builds), typeof(Ledger), typeof(Sale), options, Builds.Services)
             {
                 Id = $"{hasCase}",
                 Shared = new(() => _process.OpenRecord<AppliedKinds>("effects")),

@@ -1,3 +1,5 @@
+#pragma warning disable ORLEANS0004 // The field without an id is the mistake.
+
 #if NEW
 global using LoseField = Application.FieldV2;
 global using LoseSetter = Application.SetterV2;
@@ -10,7 +12,7 @@ global using LoseFalse = Application.Wallet;
 
 namespace Application;
 
-/// <summary>Second versions that JSON does not give back in build 2. Build 3 has the remedies.</summary>
+/// <summary>Second versions that Orleans' JSON does not give back. The field gets its id in build 3.</summary>
 public static class LossyUpgrades
 {
     public static ISiloBuilder AddLossyUpgrades(this ISiloBuilder silo)
@@ -31,9 +33,9 @@ public static class LossyUpgrades
 public sealed class FieldV2 : Subject
 {
 #if !FAULTY
-    [Newtonsoft.Json.JsonProperty]
+    [Id(0)]
 #endif
-    [Id(0)] private decimal _euros;
+    private decimal _euros;
 
     public FieldV2 With(long cents)
     {
@@ -47,9 +49,6 @@ public sealed class FieldV2 : Subject
 [GenerateSerializer, StateVersion(2)]
 public sealed class SetterV2 : Subject
 {
-#if !FAULTY
-    [Newtonsoft.Json.JsonProperty]
-#endif
     [Id(0)] public decimal Euros { get; private set; }
 
     public SetterV2 With(long cents)
@@ -64,9 +63,6 @@ public sealed class SetterV2 : Subject
 [GenerateSerializer, StateVersion(2)]
 public sealed class ConsentV2 : Subject
 {
-#if !FAULTY
-    [Newtonsoft.Json.JsonProperty(DefaultValueHandling = Newtonsoft.Json.DefaultValueHandling.Include)]
-#endif
     [Id(0)] public bool MayMail { get; set; } = true;
 
     protected override bool IsFilled() => !MayMail;

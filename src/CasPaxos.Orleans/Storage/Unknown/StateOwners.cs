@@ -3,15 +3,16 @@ using System.Runtime.CompilerServices;
 
 namespace CasPaxos.Orleans.Storage;
 
-/// <summary>The state objects of grains whose record is binary, and the members that their writes must keep.</summary>
-internal sealed class BinaryOwners
+/// <summary>The state objects whose record has one serializer's form, and the members that writes must keep.</summary>
+internal sealed class StateOwners<TKept>
+    where TKept : class
 {
-    private readonly ConditionalWeakTable<object, KeptMembers?> _owners = [];
+    private readonly ConditionalWeakTable<object, TKept?> _owners = [];
 
     /// <summary>The types of the owners that have had such members.</summary>
     private readonly ConcurrentDictionary<Type, bool> _keepers = [];
 
-    public void Remember(object owner, KeptMembers? kept)
+    public void Remember(object owner, TKept? kept)
     {
         _owners.AddOrUpdate(owner, kept);
         if (kept is not null)
@@ -24,7 +25,7 @@ internal sealed class BinaryOwners
 
     public bool Contains(object owner) => _owners.TryGetValue(owner, out _);
 
-    public KeptMembers? KeptBy(object owner) => _owners.TryGetValue(owner, out var kept) ? kept : null;
+    public TKept? KeptBy(object owner) => _owners.TryGetValue(owner, out var kept) ? kept : null;
 
     /// <summary>
     /// True if an owner has not read its record, although others of its type had members to keep. Some callers of a

@@ -1,23 +1,23 @@
 namespace CasPaxos.Orleans.Storage;
 
-/// <summary>Stands for the content of a field, without the members that this build does not have.</summary>
+/// <summary>Stands for a value, without the members that this build does not have.</summary>
 /// <param name="Value">The same for equal values.</param>
 /// <param name="Exact">The same only if the texts and objects that were read are the same instances too.</param>
 /// <param name="Origin">Numbers the instance that a read has created; 0 for any other content.</param>
 internal readonly record struct Fingerprint(UInt128 Value, UInt128 Exact, int Origin = 0);
 
 /// <summary>A member of a <see cref="PayloadItem"/>.</summary>
-internal sealed record PayloadMember((int Group, long Id) Slot, ShapeMember Shape, Fingerprint Print, bool IsEmpty)
+internal sealed record PayloadMember((int Group, long Id) Slot, Type? Type, Fingerprint Print, bool IsEmpty)
 {
     /// <summary>Unrelated items often agree in such a member.</summary>
-    public bool HasFewValues => Shape.Type.Runtime is { } type
+    public bool HasFewValues => Type is { } type
         && (Nullable.GetUnderlyingType(type) ?? type) is var plain && (plain.IsEnum || plain == typeof(bool));
 }
 
 /// <summary>An object, a struct or a collection in a payload.</summary>
-internal sealed class PayloadItem(WireField wire, Type type)
+internal sealed class PayloadItem(PayloadNode node, Type type)
 {
-    public WireField Field => wire;
+    public PayloadNode Node => node;
 
     public Type Type => type;
 
@@ -43,7 +43,7 @@ internal sealed class PayloadItem(WireField wire, Type type)
     public UInt128? Id { get; set; }
 
     /// <summary>Its stored members that this build does not have; null until it is known which those are.</summary>
-    public UnknownField[]? Unknown { get; set; }
+    public UnknownMember[]? Unknown { get; set; }
 
     /// <summary>True for a struct or a record, whose ordinary edits make a copy.</summary>
     public bool IsEditedByCopy => type.IsValueType || type.GetMember("<Clone>$").Length > 0;

@@ -10,16 +10,23 @@ namespace CasPaxos.Orleans.GrainStorage.Tests;
 public sealed class RandomEditTests
 {
     [Fact]
-    public void After_any_edits_the_write_succeeds_and_each_item_has_its_own_members() => CheckAll(new(), seeds: 6);
+    public void After_any_edits_the_write_succeeds_and_each_item_has_its_own_members() =>
+        CheckAll(new BinaryBuild(), new BinaryBuild(), seeds: 6);
+
+    [Fact]
+    public void The_same_holds_for_JSON() => CheckAll(new JsonBuild(), new JsonBuild(), seeds: 3);
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void The_same_holds_for_many_seeds() => CheckAll(new(), seeds: 150);
+    public void The_same_holds_for_many_seeds()
+    {
+        CheckAll(new BinaryBuild(), new BinaryBuild(), seeds: 150);
+        CheckAll(new JsonBuild(), new JsonBuild(), seeds: 50);
+    }
 
-    internal static void CheckAll(BinaryBuild older, int seeds)
+    internal static void CheckAll(IStateBuild older, IStateBuild newer, int seeds)
     {
         var first = int.Parse(Environment.GetEnvironmentVariable("CASPAXOS_SEED") ?? "0", CultureInfo.InvariantCulture);
-        var newer = new BinaryBuild();
         for (var seed = first; seed < first + seeds; seed++)
         {
             new Run<NotedClass<string>, PlainClass<string>>(seed, older, newer)
@@ -64,7 +71,7 @@ public sealed class RandomEditTests
 
     private static string TextOf(int key) => new('a', key + 1);
 
-    private sealed class Run<TNewer, TOlder>(int seed, BinaryBuild older, BinaryBuild newer)
+    private sealed class Run<TNewer, TOlder>(int seed, IStateBuild older, IStateBuild newer)
     {
         private const int ShelfCount = Shelves<int>.Count;
 

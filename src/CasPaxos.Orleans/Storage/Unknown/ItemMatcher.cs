@@ -73,7 +73,7 @@ internal sealed class ItemMatcher
 
     private static UInt128 HashUnknown(PayloadItem item) => PayloadTree.Combine(
     [
-        .. (item.Unknown ?? []).Select(static one => PayloadTree.HashOf(one.Field)),
+        .. (item.Unknown ?? []).Select(static one => one.Hash),
         .. item.Children.Select(HashUnknown),
     ]);
 
@@ -210,10 +210,10 @@ internal sealed class ItemMatcher
 
         UInt128 TokenOf(PayloadItem item, PayloadItem? former, uint side) => item switch
         {
-            _ when !IsFree(item) => (uint)former!.Field.Position,
+            _ when !IsFree(item) => (uint)former!.Node.Position,
             _ when exact.Contains(item.Print.Exact) => item.Print.Exact,
             _ when isRebuilt => PayloadTree.Combine(item.Print.Value),
-            _ => PayloadTree.Combine(side, (uint)item.Field.Position),
+            _ => PayloadTree.Combine(side, (uint)item.Node.Position),
         };
     }
 

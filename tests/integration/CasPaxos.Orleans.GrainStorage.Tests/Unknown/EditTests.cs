@@ -7,17 +7,17 @@ namespace CasPaxos.Orleans.GrainStorage.Tests;
 
 /// <summary>
 /// Edits in which it is hard to tell an item from its successor. The stored items have the notes 1, 2, 3 and so on,
-/// which the editing build does not know. A 0 stands for an item without a note.
+/// which the editing build does not know. A 0 stands for an item without a note (rule J3).
 /// </summary>
-public sealed class BinaryEditTests
+public abstract class EditTests
 {
     [Fact]
-    public void An_item_that_stays_keeps_its_member_and_no_other_item_gets_it() => CheckAll(new());
+    public void An_item_that_stays_keeps_its_member_and_no_other_item_gets_it() => CheckAll(NewBuild());
 
     [Fact]
     public void An_object_that_returns_after_a_write_has_its_member_again()
     {
-        var build = new BinaryBuild();
+        var build = NewBuild();
         var list = build.Read<List<PlainRecord<int>>>(build.Write(new List<NotedRecord<int>> { new(5, 5, 1) }));
         var original = list[0];
 
@@ -31,7 +31,7 @@ public sealed class BinaryEditTests
     [Fact]
     public void A_struct_of_a_removed_object_leaves_nothing_to_an_equal_one_of_a_new_object()
     {
-        var build = new BinaryBuild();
+        var build = NewBuild();
         List<Holder<NotedStruct<int>>> stored = [new(new(5, 5, 1)), new(new(6, 6, 2))];
         var list = build.Read<List<Holder<PlainStruct<int>>>>(build.Write(stored));
 
@@ -44,7 +44,7 @@ public sealed class BinaryEditTests
     [Fact]
     public void An_edited_struct_keeps_its_member_although_another_has_its_former_values()
     {
-        var build = new BinaryBuild();
+        var build = NewBuild();
         var stored = new Dictionary<int, NotedStruct<int>> { [0] = new(0, 1, 1), [1] = new(0, 2, 2) };
         var state = build.Read<Dictionary<int, PlainStruct<int>>>(build.Write(stored));
 
@@ -59,7 +59,7 @@ public sealed class BinaryEditTests
     [InlineData(8, 0)]
     public void An_id_that_is_unique_only_in_its_parent_needs_a_second_value_to_move(int count, int note)
     {
-        var build = new BinaryBuild();
+        var build = NewBuild();
         List<List<NotedEntity>> stored = [[new(1, 5, 1), new(2, 7, 3)], [new(1, 6, 2)]];
         var orders = build.Read<List<List<PlainEntity>>>(build.Write(stored));
 
@@ -72,8 +72,7 @@ public sealed class BinaryEditTests
     [Fact]
     public void The_copies_that_transactions_make_of_a_state_keep_its_members()
     {
-        using var silo = OptionsTests.Build(static _ => { }); // Only a silo can serialize references to grains.
-        var build = new BinaryBuild(services: silo.Services);
+        var build = NewBuild();
         var stored = new TransactionalStateRecord<NotedClass<int>> { CommittedState = new() { Count = 5, Note = 1 } };
         var record = build.Read<TransactionalStateRecord<PlainClass<int>>>(build.Write(stored));
 
@@ -86,7 +85,7 @@ public sealed class BinaryEditTests
         Assert.Equal("1", NotesOf(build.Rewrite(record), 1));
     }
 
-    internal static void CheckAll(BinaryBuild build)
+    internal static void CheckAll(IStateBuild build)
     {
         CheckClasses(build);
         CheckRecords(build);
@@ -94,12 +93,14 @@ public sealed class BinaryEditTests
         CheckNamedPlaces(build);
     }
 
+    private protected abstract IStateBuild NewBuild();
+
     /// <summary>Lists the notes in a record. The items without one must come last.</summary>
     private static string NotesOf(GrainStateRecord record, int items) => string.Concat(
         Regex.Matches(BinaryBuild.TextOf(record), "\"Note\":(\\d)").Select(one => one.Groups[1].Value))
         .PadRight(items, '0');
 
-    private static void CheckClasses(BinaryBuild build)
+    private static void CheckClasses(IStateBuild build)
     {
         Check("abc", list => [.. list.Skip(1), New('a')], "230");
         Check("aaa", list => [.. list.Skip(1), New('a')], "230");
@@ -120,7 +121,7 @@ public sealed class BinaryEditTests
         static NotedClass<string> Stored(char key, int note) => new() { Key = new(key, 2), Note = note };
     }
 
-    private static void CheckRecords(BinaryBuild build)
+    private static void CheckRecords(IStateBuild build)
     {
         Check("abc", list => [.. list.Skip(1), new('a', 1)], "230");
         Check("abc", list => [list[0], list[1] with { Count = 2 }, list[2], new('d', 1)], "1230");
@@ -133,7 +134,7 @@ public sealed class BinaryEditTests
             CheckList(build, keys, (key, note) => new NotedRecord<int>(key, 1, note), edit, notes);
     }
 
-    private static void CheckStructs(BinaryBuild build)
+    private static void CheckStructs(IStateBuild build)
     {
         Check("aaba", list => list, "1234");
         Check("aaba", list => [.. list, list[0]], "12340");
@@ -150,7 +151,7 @@ public sealed class BinaryEditTests
             CheckList(build, keys, (key, note) => new NotedStruct<int>(key, 1, note), edit, notes);
     }
 
-    private static void CheckNamedPlaces(BinaryBuild build)
+    private static void CheckNamedPlaces(IStateBuild build)
     {
         Check<PlainStruct<int>>(new NotedStruct<int>(5, 6, 1), item => item with { Key = 7 }, "1");
         Check<PlainStruct<int>>(new NotedStruct<int>(0, 6, 1), item => item with { Count = 7 }, "1");
@@ -179,7 +180,7 @@ public sealed class BinaryEditTests
     }
 
     private static void CheckList<TNewer, TOlder>(
-        BinaryBuild build,
+        IStateBuild build,
         string keys,
         Func<char, int, TNewer> make,
         Func<List<TOlder>, List<TOlder>> edit,
@@ -191,4 +192,15 @@ public sealed class BinaryEditTests
 
         Assert.Equal(notes, string.Concat(stored.Select(one => typeof(TNewer).GetProperty("Note")!.GetValue(one))));
     }
+}
+
+public sealed class BinaryEditTests : EditTests
+{
+    /// <summary>Only a silo can serialize references to grains.</summary>
+    private protected override IStateBuild NewBuild() => new BinaryBuild(services: JsonBuild.Services);
+}
+
+public sealed class JsonEditTests : EditTests
+{
+    private protected override IStateBuild NewBuild() => new JsonBuild();
 }
