@@ -12,9 +12,9 @@ namespace CasPaxos.Registers;
 /// written.
 /// </summary>
 /// <remarks>
-/// If a private field is behind a property with other logic, its loss cannot be detected. Such a type is refused only
-/// if none of its members can be read back. Members with <see cref="JsonIgnoreAttribute"/> and types with their own
-/// converter are the application's decision.
+/// If a private field is behind a property with other logic, only <see cref="JsonComparison"/> can detect its loss.
+/// Such a type is refused only if none of its members can be read back. Members with <see cref="JsonIgnoreAttribute"/>
+/// and types with their own converter are the application's decision.
 /// </remarks>
 internal static class JsonLosses
 {
@@ -22,8 +22,11 @@ internal static class JsonLosses
     private const BindingFlags Any = Public | BindingFlags.NonPublic;
 
     /// <summary>The web defaults for JSON, plus public fields, which tuples consist of.</summary>
-    public static readonly JsonSerializerOptions Default =
-        new(JsonSerializerDefaults.Web) { IncludeFields = true, TypeInfoResolver = ReflectedJson.Resolver };
+    public static readonly JsonSerializerOptions Default = new(JsonSerializerDefaults.Web)
+    {
+        IncludeFields = true,
+        TypeInfoResolver = ReflectedJson.Resolver.WithAddedModifier(JsonComparers.Keep),
+    };
 
     private static readonly ConditionalWeakTable<JsonSerializerOptions, JsonSerializerOptions> Checked = new();
 
@@ -34,8 +37,8 @@ internal static class JsonLosses
     public static JsonSerializerOptions Refuse(JsonSerializerOptions options) =>
         Checked.GetValue(options, static plain => new JsonSerializerOptions(plain)
         {
-            TypeInfoResolver =
-                (plain.TypeInfoResolver ?? new DefaultJsonTypeInfoResolver()).WithAddedModifier(Check),
+            TypeInfoResolver = (plain.TypeInfoResolver ?? new DefaultJsonTypeInfoResolver())
+                .WithAddedModifier(Check).WithAddedModifier(JsonStacks.Watch),
         });
 
     /// <summary>Explains why a value is not written that JSON has failed to read back.</summary>
@@ -45,6 +48,16 @@ internal static class JsonLosses
         "parameters like the properties. Use lists or arrays for collections. Alternatively, give the register " +
         $"another IRegisterSerializer. The reader says: {failure.Message}",
         failure);
+
+    public static NotSupportedException Lossy(Type type, string reason) => new(
+        $"JSON would lose data of type '{type}': {reason}. Alternatively, give the register another " +
+        "IRegisterSerializer.");
+
+    public static bool IsRead(JsonPropertyInfo property) =>
+        property.Set is not null
+        || property.AssociatedParameter is not null
+        || (property.ObjectCreationHandling ?? property.Options.PreferredObjectCreationHandling)
+            is JsonObjectCreationHandling.Populate;
 
     private static void Check(JsonTypeInfo info)
     {
@@ -121,14 +134,4 @@ internal static class JsonLosses
                 property.GetMethod is { IsPublic: true }
                 && property.DeclaringType!.GetField($"<{property.Name}>k__BackingField", Any) is not null))
             .Where(member => member.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition != JsonIgnoreCondition.Always);
-
-    private static bool IsRead(JsonPropertyInfo property) =>
-        property.Set is not null
-        || property.AssociatedParameter is not null
-        || (property.ObjectCreationHandling ?? property.Options.PreferredObjectCreationHandling)
-            is JsonObjectCreationHandling.Populate;
-
-    private static NotSupportedException Lossy(Type type, string reason) => new(
-        $"JSON would lose data of type '{type}': {reason}. Alternatively, give the register another " +
-        "IRegisterSerializer.");
 }

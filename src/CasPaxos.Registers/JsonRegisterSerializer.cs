@@ -9,16 +9,50 @@ namespace CasPaxos.Registers;
 /// Both methods throw <see cref="NotSupportedException"/> for a type with a public member that JSON would not write or
 /// not read back. They also throw it for a value of a derived type, unless its base type names it with
 /// <see cref="System.Text.Json.Serialization.JsonDerivedTypeAttribute"/>. The message names the member and the remedy.
+/// Without options, <see cref="Serialize"/> also throws it if a public member would come back with another value.
 /// Private fields are not stored. Only <see cref="Deserialize"/> notices a type without a usable constructor, so
-/// <see cref="Register{T}"/> calls it before each write. A read reverses a stack, as System.Text.Json does.
+/// <see cref="Register{T}"/> calls it before each write. A stack is stored from its bottom to its top.
 /// </remarks>
 public sealed class JsonRegisterSerializer<T>(JsonSerializerOptions? options = null) : IRegisterSerializer<T>
 {
     private readonly JsonSerializerOptions _options = JsonLosses.Refuse(options ?? JsonLosses.Default);
+    private readonly bool _compares = options is null;
 
     /// <inheritdoc/>
-    public ReadOnlyMemory<byte> Serialize(T value) => JsonSerializer.SerializeToUtf8Bytes(value, _options);
+    public ReadOnlyMemory<byte> Serialize(T value)
+    {
+        var stacks = JsonStacks.Written;
+        var bytes = JsonSerializer.SerializeToUtf8Bytes(value, _options);
+
+        // A read reverses every stack, at any depth. So what it returns is written in the order that reads rightly.
+        if (JsonStacks.Written != stacks && TryRead(bytes, out var reversed))
+        {
+            bytes = JsonSerializer.SerializeToUtf8Bytes(reversed, _options);
+        }
+
+        if (_compares && TryRead(bytes, out var read))
+        {
+            JsonComparison.RequireSame(_options.GetTypeInfo(typeof(T)), value, read);
+        }
+
+        return bytes;
+    }
 
     /// <inheritdoc/>
     public T Deserialize(ReadOnlyMemory<byte> bytes) => JsonSerializer.Deserialize<T>(bytes.Span, _options)!;
+
+    /// <summary>The caller's own read reports a failure. Only it knows whether the value would be stored.</summary>
+    private bool TryRead(byte[] bytes, out T? value)
+    {
+        try
+        {
+            value = Deserialize(bytes);
+            return true;
+        }
+        catch (Exception failure) when (failure is not OutOfMemoryException)
+        {
+            value = default;
+            return false;
+        }
+    }
 }

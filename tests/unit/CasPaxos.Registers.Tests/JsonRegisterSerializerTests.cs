@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using System.Numerics;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -72,6 +74,53 @@ public sealed class JsonRegisterSerializerTests
     public void A_stack_is_read_in_the_order_of_every_release() =>
         Assert.Equal(1, new JsonRegisterSerializer<Stack<int>>().Deserialize("[2,1]"u8.ToArray()).Peek());
 
+    [Fact]
+    public void A_stack_of_any_kind_comes_back_in_its_order_at_any_depth()
+    {
+        int[] pushed = [1, 2, 3];
+        IEnumerable<int> popped = [3, 2, 1];
+        var own = new JsonRegisterSerializer<Stack<int>>(new() { ReferenceHandler = ReferenceHandler.Preserve });
+        var nested = new Dictionary<string, Stack<Stack<int>>> { ["a"] = new([new([9]), new(pushed)]) };
+
+        Assert.Equal(popped, Copy(new Stack<int>(pushed)));
+        Assert.Equal(popped, Copy(new ConcurrentStack<int>(pushed)));
+        Assert.Equal(popped, Copy(ImmutableStack.Create(pushed)));
+        Assert.Equal(popped, Copy<IImmutableStack<int>>(ImmutableStack.Create(pushed)));
+        Assert.Equal(popped, Copy<IEnumerable<int>>(new Stack<int>(pushed)));
+        Assert.Equal(popped, Copy((1, nested)).Item2["a"].Peek());
+        Assert.Equal(popped, own.Deserialize(own.Serialize(new(pushed))));
+    }
+
+    [Fact]
+    public void Initial_values_and_hidden_collections_change_nothing()
+    {
+        var read = Copy(new Basket { Credit = 0, Note = null, Items = [], Hidden = [1, 2], Counts = { ["a"] = 1 } });
+        var names = Enumerable.Range(0, 100).Select(number => $"n{number}").ToList();
+
+        Assert.Equal((0, null, 0, 1), (read.Credit, read.Note, read.Items.Count, read.Counts["A"]));
+        Assert.Equal([1, 2], read.Hidden);
+        Assert.Equal(100, Copy<ISet<string>>(names.ToImmutableHashSet()).Count);
+        Assert.Equal(100, Copy<IDictionary<string, string>>(names.ToImmutableDictionary(name => name)).Count);
+        Assert.Single(Copy(new SortedSet<string> { "a" }));
+        Assert.Single(Copy(new HashSet<string>(StringComparer.Ordinal) { "a" }));
+        Assert.Equal(2, new JsonRegisterSerializer<Basket>()
+            .Deserialize("""{"counts":{"a":1,"A":2}}"""u8.ToArray()).Counts.Count);
+    }
+
+    [Fact]
+    public void A_value_that_would_come_back_as_another_is_refused()
+    {
+        var filled = new Guarded();
+        filled.Add(7);
+
+        Assert.Empty(Copy(new Guarded()).Items);
+        AssertRefused<Guarded[]>([filled], "[0].Items");
+        AssertRefused(new Growing(), "Items");
+        AssertRefused(new Basket { Note = "😀"[..1] }, "Note");
+        AssertRefused(new Dictionary<string, object> { ["a"] = 1 }, "JsonElement");
+        AssertRefused(new HashSet<string>(StringComparer.OrdinalIgnoreCase), "comparer");
+    }
+
     private static T Copy<T>(T value)
     {
         var serializer = new JsonRegisterSerializer<T>();
@@ -142,6 +191,38 @@ public sealed class JsonRegisterSerializerTests
         public int Balance => _balance;
 
         public void Add(int amount) => _balance += amount;
+    }
+
+    private sealed class Basket
+    {
+        public int Credit { get; set; } = 1000;
+
+        public string? Note { get; set; } = "new";
+
+        public List<string> Items { get; set; } = ["gift"];
+
+        public IReadOnlyList<int> Hidden { get; set; } = [9];
+
+        public Dictionary<string, int> Counts { get; init; } = new(StringComparer.OrdinalIgnoreCase);
+
+        public string Look => $"{Credit} {Guid.NewGuid()}";
+    }
+
+    private sealed class Guarded
+    {
+        private readonly List<int> _items = [];
+
+        public string? Name { get; set; }
+
+        public IReadOnlyList<int> Items => _items;
+
+        public void Add(int item) => _items.Add(item);
+    }
+
+    private sealed class Growing
+    {
+        [JsonObjectCreationHandling(JsonObjectCreationHandling.Populate)]
+        public List<string> Items { get; } = ["gift"];
     }
 
     private sealed class NamedList : List<int>
