@@ -84,6 +84,9 @@ internal static class SqlOutput
             case double number when double.IsFinite(number):
                 json.WriteNumberValue(number);
                 break;
+            case ExactNumber number:
+                json.WriteRawValue(number.Digits);
+                break;
             case null or string:
                 json.WriteStringValue((string?)value);
                 break;

@@ -9,6 +9,9 @@ internal sealed class SqlQuery : IDisposable
     private readonly sqlite3 _database;
     private readonly sqlite3_stmt _statement;
 
+    /// <summary>True if each column has a hidden one, from <see cref="SelectedDigits"/>.</summary>
+    private readonly bool _hasDigits;
+
     /// <exception cref="CommandFailedException">The text is not one statement that only reads.</exception>
     public SqlQuery(Connection connection, string text)
     {
@@ -29,13 +32,19 @@ internal sealed class SqlQuery : IDisposable
 
         Columns = [.. Enumerable.Range(0, raw.sqlite3_column_count(_statement))
             .Select(column => raw.sqlite3_column_name(_statement, column).utf8_to_string())];
+        if (SelectedDigits.TryPrepare(connection, text, Columns.Length) is { } wider)
+        {
+            _statement.Dispose();
+            _statement = wider;
+            _hasDigits = true;
+        }
     }
 
     public string[] Columns { get; }
 
     private string Error => raw.sqlite3_errmsg(_database).utf8_to_string();
 
-    /// <summary>Returns the rows, with values that are null, long, double, string or an array of bytes.</summary>
+    /// <summary>Returns the rows. A value is null, long, double, an exact number, string or bytes.</summary>
     public IEnumerable<object?[]> Run(CancellationToken stop)
     {
         // An interrupt would be lost if it came before the first step.
@@ -84,6 +93,9 @@ internal sealed class SqlQuery : IDisposable
     {
         raw.SQLITE_NULL => null,
         raw.SQLITE_INTEGER => raw.sqlite3_column_int64(_statement, column),
+        raw.SQLITE_FLOAT when _hasDigits
+            && raw.sqlite3_column_text(_statement, Columns.Length + column).utf8_to_string() is [_, ..] digits =>
+            new ExactNumber(digits),
         raw.SQLITE_FLOAT => raw.sqlite3_column_double(_statement, column),
         raw.SQLITE_TEXT => System.Text.Encoding.UTF8.GetString(raw.sqlite3_column_blob(_statement, column)),
         _ => raw.sqlite3_column_blob(_statement, column).ToArray(),

@@ -31,9 +31,7 @@ internal static class TimeColumns
     /// <summary>Corrects the computed columns of a file of release 0.6, which saw the spaces.</summary>
     public static void Recompute(IModel model, SqliteConnection connection)
     {
-        const string Search = "SELECT 1 FROM sqlite_schema WHERE name = @p0 AND instr(sql, @p1)";
-        var edits = ListTrims(model)
-            .Where(edit => Run(connection, Search, edit.Table.Name, edit.Found) is [_]).ToList();
+        var edits = ListTrims(model).Where(edit => edit.IsDue(connection)).ToList();
         if (edits.Count == 0)
         {
             return;
@@ -74,7 +72,7 @@ internal static class TimeColumns
         where trimmed != sql
         select new Edit(column.Table, $"{StartOf(column)}AS ({sql})", $"{StartOf(column)}AS ({trimmed})");
 
-    private static void Apply(SqliteConnection connection, List<Edit> edits)
+    public static void Apply(SqliteConnection connection, List<Edit> edits)
     {
         const string Replace = "UPDATE sqlite_schema SET sql = replace(sql, @p1, @p2) WHERE name = @p0";
         var version = Run(connection, "SELECT schema_version + 1 FROM pragma_schema_version").Single();
@@ -83,15 +81,19 @@ internal static class TimeColumns
         Run(connection, $"PRAGMA schema_version = {version}; PRAGMA writable_schema = RESET");
     }
 
-    private static IEnumerable<IColumn> ColumnsOf(IModel model) =>
+    public static IEnumerable<IColumn> ColumnsOf(IModel model) =>
         model.GetRelationalModel().Tables.SelectMany(static table => table.Columns);
 
     private static bool IsTime(IColumn column) =>
         ViewTypeMappings.CollationOf(column.StoreTypeMapping) == Collations.Time;
 
-    private static string StartOf(IColumn column) => $"\n    {Quote(column.Name)} ";
+    public static string StartOf(IColumn column) => $"\n    {Quote(column.Name)} ";
 
-    private static string Quote(string name) => $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
+    public static string Quote(string name) => $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
 
-    private sealed record Edit(ITable Table, string Found, string Wanted);
+    public sealed record Edit(ITable Table, string Found, string Wanted)
+    {
+        public bool IsDue(SqliteConnection connection) => Run(
+            connection, "SELECT 1 FROM sqlite_schema WHERE name = @p0 AND instr(sql, @p1)", Table.Name, Found) is [_];
+    }
 }

@@ -42,7 +42,7 @@ internal sealed class ViewSchema(TargetDefinition source, string script)
         }
     }
 
-    /// <summary>Gives a file the current revision, in one transaction.</summary>
+    /// <summary>Gives a file the current revision. Each step is one transaction.</summary>
     /// <returns>True if the file was empty.</returns>
     public bool Prepare(DbContext writer)
     {
@@ -52,24 +52,30 @@ internal sealed class ViewSchema(TargetDefinition source, string script)
         {
             Run(connection, $"BEGIN; {(isEmpty ? script : "")}");
             TimeColumns.HideKinds(writer.Model, connection);
-
-            // Each key is mapped again in place, so a trimmed log keeps its rows.
-            Run(connection, $"UPDATE {SqlLedger.Keys} SET build = @p0", EventCursor.Outdated);
-            Run(connection, $"UPDATE {SqlLedger.Heads} SET positions = ''; PRAGMA user_version = {Revision}; COMMIT");
+            MapAgain(connection);
+            Run(connection, $"PRAGMA user_version = {Revision}; COMMIT");
         }
         else
         {
             TimeColumns.Recompute(writer.Model, connection);
         }
 
+        DecimalColumns.KeepDigits(writer.Model, connection);
         return isEmpty;
+    }
+
+    /// <summary>Has each key mapped again in place, so a trimmed log keeps its rows.</summary>
+    public static void MapAgain(SqliteConnection connection)
+    {
+        Run(connection, $"UPDATE {SqlLedger.Keys} SET build = @p0", EventCursor.Outdated);
+        Run(connection, $"UPDATE {SqlLedger.Heads} SET positions = ''");
     }
 
     /// <summary>Returns each line of each table and index, because a culture may also sort constraints.</summary>
     private static HashSet<string> Describe(SqliteConnection connection) =>
     [
         .. from definition in Run(connection, "SELECT sql FROM sqlite_schema WHERE name NOT GLOB 'sqlite_*'")
-           let lines = TimeColumns.Restore(definition).Split('\n')
+           let lines = TimeColumns.Restore(DecimalColumns.Restore(definition)).Split('\n')
            from line in lines
            select $"{lines[0].TrimEnd()} {line.TrimEnd(',', '\r')}",
     ];

@@ -123,6 +123,29 @@ public sealed class SqlTests : IDisposable
     }
 
     [Theory]
+    [InlineData("select state ->> 'A' from states order by 1", "3.3333333333333333333333333333 20 $")]
+    [InlineData("select distinct state->>'$.A' as a from states s where a > 100 -- from", "$")]
+    [InlineData("select *, json_extract(s.state, '$.A') \"a, b\" from states s order by rowid limit 1;", "$")]
+    [InlineData("with t as (select * from states) select coalesce(state ->> 'A', 0) from t where key = 'a'", "$")]
+    [InlineData("select 1.5 union all select state -> 'B' ->> 0 from states limit 2", "1.5 18446744073709551615")]
+    [InlineData("select state ->> 'A' > 100 from states", "1 0 0")]
+    [InlineData("select state ->> 'A' from states where key = 'b' union values (21)", "20 21")]
+    public void A_selected_number_keeps_its_digits_and_still_compares_as_a_number(string text, string lastColumn)
+    {
+        const string Large = "1234567890123456.78";
+        using var connection = Connection.CreateScratch("");
+        connection.Execute(SqlTables.Schema + $$"""
+            INSERT INTO states (key, state) VALUES ('a', '{"A":{{Large}},"B":[18446744073709551615]}'),
+                ('b', '{"A":20.00}'), ('c', '{"A":3.3333333333333333333333333333}');
+            """);
+        using var query = new SqlQuery(connection, text);
+
+        var values = query.Run(default).Select(row => FormattableString.Invariant($"{row[^1]}"));
+
+        Assert.Equal(lastColumn.Replace("$", Large, StringComparison.Ordinal), string.Join(' ', values));
+    }
+
+    [Theory]
     [InlineData("", "must be a SELECT")]
     [InlineData("delete from states returning key", "must be a SELECT")]
     [InlineData("attach ':memory:' as other", "must be a SELECT")]

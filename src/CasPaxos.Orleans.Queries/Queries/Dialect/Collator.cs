@@ -17,7 +17,7 @@ internal sealed class Collator(Expression outermost) : ExpressionVisitor
     {
         SelectExpression select => VisitSelect(select),
         SetOperationBase set => set.Update(
-            VisitSelect(set.Source1, other: set.Source2), VisitSelect(set.Source2, other: set.Source1)),
+            VisitSelect(set.Source1, isOfSet: true), VisitSelect(set.Source2, isOfSet: true)),
 
         // An index can answer these, and equal values have equal texts.
         SqlBinaryExpression { OperatorType: ExpressionType.Equal or ExpressionType.NotEqual } equality
@@ -64,7 +64,7 @@ internal sealed class Collator(Expression outermost) : ExpressionVisitor
                 : value;
         }
 
-        // A column such as decimal(18,2) holds numbers. Only the column itself converts a text for comparison.
+        // A computed decimal(18,2) holds numbers. Only the column itself converts a text for comparison.
         if ((meetsText || node is not ColumnExpression)
             && node.TypeMapping is DecimalTypeMapping { StoreType: not "TEXT" } numeric)
         {
@@ -77,7 +77,7 @@ internal sealed class Collator(Expression outermost) : ExpressionVisitor
     }
 
     /// <summary>Its own visit would also pass the columns that identify a row, which must remain columns.</summary>
-    private SelectExpression VisitSelect(SelectExpression select, SelectExpression? other = null)
+    private SelectExpression VisitSelect(SelectExpression select, bool isOfSet = false)
     {
         var isOnlyRead = ReferenceEquals(select, outermost) && !select.IsDistinct;
         return select.Update(
@@ -90,12 +90,11 @@ internal sealed class Collator(Expression outermost) : ExpressionVisitor
             (SqlExpression?)Visit(select.Offset),
             (SqlExpression?)Visit(select.Limit));
 
-        // A set operation converts nothing, so a column of numbers would never equal the text of a computed decimal.
-        ProjectionExpression VisitProjection(ProjectionExpression one, int index) =>
+        // A set operation converts nothing, so a column of numbers would never equal the text of another decimal.
+        ProjectionExpression VisitProjection(ProjectionExpression one) =>
             one.Expression is not ColumnExpression column ? (ProjectionExpression)Visit(one)
             : isOnlyRead ? one
-            : one.Update(Collate(column, meetsText: other?.Projection[index].Expression
-                is not (null or ColumnExpression { TypeMapping.StoreType: not "TEXT" })));
+            : one.Update(Collate(column, meetsText: isOfSet));
     }
 
     private List<T> VisitAll<T>(IReadOnlyList<T> nodes)
