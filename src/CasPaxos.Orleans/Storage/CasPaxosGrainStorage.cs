@@ -55,6 +55,7 @@ internal sealed partial class CasPaxosGrainStorage(
     private readonly ConditionalWeakTable<object, object?> _large = [];
 
     private readonly StateMemory _memory = new(registers, options, () => contexts?.Value?.GrainContext?.GrainInstance);
+    private readonly StateNames _names = new(serviceId, options, registers, logger);
 
     /// <summary>Marks and renews states; null to do neither.</summary>
     public StateExpiry? Expiry { get; init; }
@@ -71,7 +72,7 @@ internal sealed partial class CasPaxosGrainStorage(
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
         StorageProbe.Answer(options.GuardTransactions);
-        var call = CallOf(stateName, grainId, grainState, "read", cancellationToken);
+        var call = await CallOfAsync(stateName, grainId, grainState, "read", cancellationToken);
         var found = await ReadAsync(call);
         var (state, exists, version) = codec.Open<T>(call.Key, found, grainState);
         grainState.State = exists && state is not null ? state : New<T>();
@@ -86,7 +87,7 @@ internal sealed partial class CasPaxosGrainStorage(
     public async Task WriteStateAsync<T>(
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
-        var call = CallOf(stateName, grainId, grainState, "written", cancellationToken);
+        var call = await CallOfAsync(stateName, grainId, grainState, "written", cancellationToken);
         if (codec.MustReadFirst(grainState, grainId.Type)
             && await ReadAsync(call) is var found && TextOf(found.ETag) == call.Held)
         {
@@ -107,8 +108,9 @@ internal sealed partial class CasPaxosGrainStorage(
     public async Task ClearStateAsync<T>(
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
-        var call = CallOf(stateName, grainId, grainState, "cleared", cancellationToken);
-        var etag = await ChangeAsync(call, options.DeletesOnClear ? null : call.NewMarker());
+        var call = await CallOfAsync(stateName, grainId, grainState, "cleared", cancellationToken);
+        var deletes = options.DeletesOnClear && !_names.HidesOthers(grainState);
+        var etag = await ChangeAsync(call, deletes ? null : call.NewMarker());
         grainState.ETag = VersionedETag.Of<T>(TextOf(etag), GrainStateRecord.FirstVersion);
         grainState.RecordExists = false;
         codec.Forget(grainState);
@@ -351,16 +353,19 @@ internal sealed partial class CasPaxosGrainStorage(
         ? call.Unavailable(failure)
         : registers.ToException(call.Key.Register, outcome);
 
-    private StateCall CallOf<T>(
-        string stateName,
-        GrainId grain,
-        IGrainState<T> grainState,
-        string verb,
-        CancellationToken cancellationToken)
+    private async ValueTask<StateCall> CallOfAsync<T>(
+        string stateName, GrainId grain, IGrainState<T> grainState, string verb, CancellationToken cancellationToken)
     {
         // This comes first, so that a cancelled call does not even serialize the state.
         cancellationToken.ThrowIfCancellationRequested();
-        Sharing?.Use(grain, stateName);
+        stateName = BuildNames.HasVersions(stateName)
+            ? await _names.FindAsync(grainState, grain, stateName, ActivationOf(grain), cancellationToken)
+            : stateName;
+        if (Sharing?.Use(grain, stateName) is not null && verb != "read")
+        {
+            await Sharing.RequireWriterAsync(grain, stateName, grainState.ETag, cancellationToken);
+        }
+
         return new(
             grainState,
             stateName,

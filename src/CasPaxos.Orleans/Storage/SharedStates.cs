@@ -1,14 +1,18 @@
 using System.Collections.Concurrent;
+using System.Text;
+using CasPaxos.Changes;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Roots;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Orleans.Storage;
 
 namespace CasPaxos.Orleans.Storage;
 
 /// <summary>
 /// Notices a grain that keeps states of the same name in two storages. A key does not contain the name of its storage,
-/// so both are one register. That is not refused, because it works while only one of them is written.
+/// so both are one register. That works while only one of them is written, so only the second writer is refused.
 /// </summary>
 /// <remarks>
 /// Only an activation shows this. Storages of tenants have the same grain types and state names, but other grains.
@@ -16,6 +20,7 @@ namespace CasPaxos.Orleans.Storage;
 internal sealed partial class SharedStates(IServiceProvider services, ILogger<SharedStates> logger)
 {
     private const int ReportsMax = 100;
+    private const string WriterSuffix = "#caspaxos-writer";
 
     /// <summary>Creating it would create the messaging, which must wait until the storages are made.</summary>
     private readonly Lazy<IGrainContextAccessor?> _contexts = new(services.GetService<IGrainContextAccessor>);
@@ -23,15 +28,15 @@ internal sealed partial class SharedStates(IServiceProvider services, ILogger<Sh
     private readonly ConcurrentDictionary<(GrainType, string), bool> _reported = [];
 
     /// <summary>Returns what a storage tells its calls.</summary>
-    public Storage Add(string name, string serviceId, string keyPrefix, IRegisterClient registers)
+    public Storage Add(string name, string serviceId, CasPaxosGrainStorageOptions options, IRegisterClient registers)
     {
-        var space = _spaces.GetOrAdd((serviceId, keyPrefix), _ => new(name));
+        var space = _spaces.GetOrAdd((serviceId, options.KeyPrefix), _ => new(name));
         if (space.FirstStorage != name)
         {
             space.HasSeveral = true;
         }
 
-        return new(this, space, name, registers);
+        return new(this, space, name, serviceId, options, registers);
     }
 
     private void Report(GrainId grain, string stateName, string cause)
@@ -45,11 +50,17 @@ internal sealed partial class SharedStates(IServiceProvider services, ILogger<Sh
 
     [LoggerMessage(4018, LogLevel.Error,
         "Grains of the type {Type} have two states '{State}' that are stored as one. Each reads what the other has " +
-        "written, and their writes conflict. {Cause}")]
+        "written, and only the first that writes can change it. {Cause}")]
     private partial void LogShared(GrainType type, string state, string cause);
 
     /// <summary>One storage of the silo.</summary>
-    internal sealed class Storage(SharedStates silo, KeySpace space, string name, IRegisterClient registers)
+    internal sealed class Storage(
+        SharedStates silo,
+        KeySpace space,
+        string name,
+        string serviceId,
+        CasPaxosGrainStorageOptions options,
+        IRegisterClient registers)
     {
         private KeySpace Space => space;
 
@@ -93,6 +104,67 @@ internal sealed partial class SharedStates(IServiceProvider services, ILogger<Sh
             return other is null ? null : Explain(other, grain, stateName);
         }
 
+        /// <summary>
+        /// Returns if this storage may change a state that <see cref="Use"/> has found to be shared. The ETag does not
+        /// protect it, since each activation reads it through both. So a register beside it names its first writer.
+        /// </summary>
+        /// <exception cref="InconsistentStateException">Another storage of the activation writes it.</exception>
+        public async Task RequireWriterAsync(GrainId grain, string stateName, string? held, CancellationToken stop)
+        {
+            // A move copies a state when it is read, through either storage. A copy never replaces a register.
+            var used = silo._contexts.Value!.GrainContext.GetComponent<UsedStates>()!;
+            if (used.Written.Contains((this, stateName))
+                || (held is null && options.MovePhase is MovePhase.Prepare or MovePhase.Move))
+            {
+                return;
+            }
+
+            var others = used.Where(one => one.State == stateName && one.Storage.Space == space)
+                .Select(static one => one.Storage).Where(one => one.Name != name && HasSameCluster(one)).ToList();
+            try
+            {
+                var key = GrainStateKey.Of(options.KeyPrefix, serviceId, grain, stateName + WriterSuffix);
+                if (await ClaimAsync(key, others, stop) is { } writer)
+                {
+                    throw new InconsistentStateException(
+                        $"The state '{stateName}' of grain {grain} cannot be changed by storage '{name}', because " +
+                        $"storage '{writer.Name}' writes it. Nothing was changed. {Explain(writer, grain, stateName)}");
+                }
+            }
+            catch (Exception failure) when (Outages.IsOutage(failure))
+            {
+                throw new GrainStateUnavailableException(
+                    $"The state '{stateName}' of grain {grain} cannot be changed now. {failure.Message}");
+            }
+
+            used.Written.Add((this, stateName));
+        }
+
+        /// <summary>
+        /// Names this storage as the writer, in place of none or of one that the grain does not use. The register looks
+        /// like a cleared state, so that tools skip it, and forgetting the grain deletes it.
+        /// </summary>
+        /// <returns>The other storage that is the writer; null if this one is.</returns>
+        private async Task<Storage?> ClaimAsync(GrainStateKey key, List<Storage> others, CancellationToken stop)
+        {
+            var own = new GrainStateRecord(Cleared: true, key.FullName, Encoding.UTF8.GetBytes(name)).Encode();
+            while (true)
+            {
+                var seen = await registers.ReadAsync(key.Register, options.TimeLimit, stop);
+                var (etag, value, _) = LargeValues.Open(key.Register, seen);
+                var writer = etag.IsAbsent
+                    ? null
+                    : Encoding.UTF8.GetString(GrainStateRecord.Decode(key, value).Payload.Span);
+                var other = others.Find(one => one.Name == writer);
+                var claim = new Change.CompareAndSwap(seen.ETag, own);
+                if (writer == name || other is not null
+                    || await registers.DecideAsync(key.Register, claim, options.TimeLimit, stop) is not Outcome.Refused)
+                {
+                    return other;
+                }
+            }
+        }
+
         private string Explain(Storage other, GrainId grain, string stateName)
         {
             var cause = $"The storages '{other.Name}' and '{name}' keep this state under the same key, because they " +
@@ -115,5 +187,9 @@ internal sealed partial class SharedStates(IServiceProvider services, ILogger<Sh
     }
 
     /// <summary>A component of an activation, so only its scheduler uses it.</summary>
-    private sealed class UsedStates : List<(Storage Storage, string State)>;
+    private sealed class UsedStates : List<(Storage Storage, string State)>
+    {
+        /// <summary>The shared states whose writer is known to be this storage.</summary>
+        public HashSet<(Storage Storage, string State)> Written => field ??= [];
+    }
 }

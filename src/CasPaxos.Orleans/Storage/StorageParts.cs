@@ -50,7 +50,7 @@ internal sealed class StorageParts : SiloMove
             contexts: new(services.GetService<IGrainContextAccessor>)) // Creating it would create the messaging.
         {
             Expiry = Expiry,
-            Sharing = services.GetService<SharedStates>()?.Add(name, serviceId, options.KeyPrefix, registers),
+            Sharing = services.GetService<SharedStates>()?.Add(name, serviceId, options, registers),
         };
         Storage = HasSource ? Move(plain, services) : plain;
     }

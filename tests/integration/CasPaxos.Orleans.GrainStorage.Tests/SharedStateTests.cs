@@ -14,6 +14,10 @@ public interface IHotAndColdGrain : IGrainWithStringKey
     Task WriteHotAsync(string text);
 
     Task WriteColdAsync(string text);
+
+    Task ClearHotAsync();
+
+    Task EndAsync();
 }
 
 /// <summary>A grain has states of one name in two storages.</summary>
@@ -43,6 +47,25 @@ public sealed class SharedStateTests : IAsyncLifetime, IDisposable
         // The conflict ends the activation. The next one reads the state where it has always been.
         await Eventually.HoldsAsync(async () => await grain.ReadColdAsync() == "hot");
         Assert.Single(Told);
+    }
+
+    [Fact]
+    public async Task Only_the_first_writer_changes_the_state_also_in_later_activations()
+    {
+        var grain = await StartAsync(coldPrefix: "grains");
+        await grain.WriteColdAsync("first");
+
+        foreach (var change in new[] { () => grain.WriteHotAsync("hot"), grain.ClearHotAsync })
+        {
+            await grain.EndAsync();
+            var refusal = await Assert.ThrowsAsync<InconsistentStateException>(change);
+            Assert.Matches("by storage 'hot', because storage 'cold' writes it.*KeyPrefix", refusal.Message);
+        }
+
+        await grain.EndAsync();
+        await grain.WriteColdAsync("second");
+        await grain.EndAsync();
+        Assert.Equal("first second", await grain.ReadColdAsync());
     }
 
     [Fact]
@@ -94,7 +117,15 @@ public sealed class HotAndColdGrain(
     [PersistentState("twin", "cold")] IPersistentState<List<string>> cold,
     [PersistentState("other", "third")] IPersistentState<List<string>> third) : Grain, IHotAndColdGrain
 {
-    public Task<string?> ReadColdAsync() => Task.FromResult(cold.State.Concat(third.State).FirstOrDefault());
+    public Task<string?> ReadColdAsync() => Task.FromResult<string?>(string.Join(' ', cold.State.Concat(third.State)));
+
+    public Task ClearHotAsync() => hot.ClearStateAsync();
+
+    public Task EndAsync()
+    {
+        DeactivateOnIdle();
+        return Task.CompletedTask;
+    }
 
     public Task WriteHotAsync(string text) => WriteAsync(hot, text);
 

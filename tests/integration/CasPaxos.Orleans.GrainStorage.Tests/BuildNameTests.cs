@@ -1,0 +1,163 @@
+using CasPaxos.Orleans.Storage;
+using CasPaxos.Registers;
+using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Orleans.EventSourcing;
+using Orleans.EventSourcing.LogStorage;
+using Orleans.Storage;
+
+namespace CasPaxos.Orleans.GrainStorage.Tests;
+
+public interface IHistoryGrain<T> : IGrainWithStringKey
+{
+    Task<int> AddAsync(T change);
+}
+
+/// <summary>Builds of an application give one state names that differ in assembly versions.</summary>
+public sealed class BuildNameTests
+{
+    private readonly RegisterClient _registers = new MemoryCluster().Client();
+
+    /// <summary>Each digit is a build, and a minus marks a clear. This build is 5.</summary>
+    [Theory]
+    [InlineData("", "5")]
+    [InlineData("1", "1")]
+    [InlineData("7", "7")]
+    [InlineData("1 2 5", "5")]
+    [InlineData("1 -5", "5")]
+    [InlineData("2 1", "1 2")]
+    [InlineData("-1", "1")]
+    [InlineData("-2 -1", "2")]
+    [InlineData("-1 2", "2")]
+    [InlineData("1 -2", "1 2")]
+    public void The_own_key_wins_and_else_the_only_one_that_may_be_the_latest(string found, string expected)
+    {
+        var registers = found.Split(' ', StringSplitOptions.RemoveEmptyEntries)
+            .Select(one => new BuildName(Name(one[^1] - '0'), IsCleared: one[0] == '-'));
+
+        Assert.Equal(expected.Split(' ').Select(one => Name(one[0] - '0')), BuildNames.Choose(Name(5), [.. registers]));
+    }
+
+    [Fact]
+    public void Only_the_versions_of_assemblies_are_ignored()
+    {
+        Assert.False(BuildNames.HasVersions("settings, Version=1.0.0.0"));
+        Assert.Equal(
+            "System.Collections.Generic.List`1[[System.Lazy`1[[System.Int32, System.Private.CoreLib]]]]",
+            BuildNames.WithoutVersions(typeof(List<Lazy<int>>).FullName!));
+    }
+
+    [Theory]
+    [InlineData(1, 1, 10_000)]
+    [InlineData(2000, 1, 10_000)]
+    [InlineData(0, 1, 10_000)]
+    [InlineData(0, 10_000, 1)]
+    public async Task Two_builds_share_one_register_and_its_etag(int letters, int first, int second)
+    {
+        // Without a length, only the longer name is hashed.
+        var fitting = RegisterKey.BytesMax + 1 - KeyOf(GrainId.Create("test", "x"), Name(1)).Register.Text.Length;
+        var grain = GrainId.Create("test", new string('x', letters > 0 ? letters : fitting));
+        var earlier = Storages.Make(_registers);
+        var later = Storages.Make(_registers);
+        var unaware = await ReadAsync(later, second, grain);
+        var written = Storages.NewState("first");
+        await earlier.WriteStateAsync(Name(first), grain, written);
+
+        await Assert.ThrowsAsync<InconsistentStateException>(() => later.WriteStateAsync(Name(second), grain, unaware));
+        var found = await ReadAsync(later, second, grain);
+        Assert.Equal("first", found.State!.Text);
+        found.State.Text = "second";
+        await later.WriteStateAsync(Name(second), grain, found);
+
+        await Assert.ThrowsAsync<InconsistentStateException>(
+            () => earlier.WriteStateAsync(Name(first), grain, written));
+        Assert.Equal("second", (await ReadAsync(earlier, first, grain)).State!.Text);
+        Assert.Single((await _registers.ListAsync(new("grains/"))).Registers);
+    }
+
+    [Fact]
+    public async Task A_clear_uncovers_no_earlier_state_and_deletes_a_lone_one()
+    {
+        var storage = Storages.Make(_registers, options => options.DeleteStateOnClear = true);
+        var grain = Storages.NewGrain();
+        var lone = Storages.NewGrain();
+        await LeaveAsync(grain, Name(1), Storages.Serializer.Serialize(new TestState()));
+        await LeaveAsync(grain, Name(2), Storages.Serializer.Serialize(new TestState()));
+        await storage.WriteStateAsync(Name(1), lone, Storages.NewState());
+
+        await storage.ClearStateAsync(Name(2), grain, await ReadAsync(storage, 2, grain));
+        await storage.ClearStateAsync(Name(2), lone, await ReadAsync(storage, 2, lone));
+
+        Assert.False((await ReadAsync(storage, 2, grain)).RecordExists);
+        Assert.Equal(2, (await _registers.ListAsync(new("grains/"))).Registers.Count);
+    }
+
+    [Fact]
+    public async Task A_journaled_grain_continues_one_earlier_log_reports_unused_ones_and_names_several()
+    {
+        using var log = new RecordingLogger();
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Logging.AddProvider(log);
+        builder.Services.AddSingleton<IRegisterClient>(_registers);
+        builder.UseOrleans(silo => silo.UseLocalhostClustering(FreePorts.Next(), 0, serviceId: Storages.ServiceName)
+            .AddLogStorageBasedLogConsistencyProviderAsDefault()
+            .AddCasPaxosGrainStorage("Default", options => options.Timeout = Storages.Ample));
+        using var host = builder.Build();
+        await host.StartAsync();
+        var own = typeof(HistoryGrain<string>).FullName!;
+        var record = host.Services.GetRequiredService<IGrainStorageSerializer>()
+            .Serialize(new LogStateWithMetaData<string> { Log = ["a", "b"] });
+        var version = typeof(string).Assembly.GetName().Version!.Major;
+
+        Assert.Equal(3, await AddAsync("one", 9));
+        Assert.DoesNotContain(4019, log.Ids);
+        Assert.Equal(3, await AddAsync("own", 9, version));
+        Assert.Contains(4019, log.Ids);
+        var refusal = await Assert.ThrowsAnyAsync<OrleansException>(() => AddAsync("several", 8, 9));
+        Assert.Matches("Version=8.0.0.0.* and .*Version=9.0.0.0", refusal.Message);
+        await host.StopAsync();
+
+        async Task<int> AddAsync(string key, params int[] builds)
+        {
+            var grain = host.Services.GetRequiredService<IGrainFactory>().GetGrain<IHistoryGrain<string>>(key);
+            foreach (var build in builds)
+            {
+                var name = own.Replace($"={version}.", $"={build}.", StringComparison.Ordinal);
+                await LeaveAsync(grain.GetGrainId(), name, record);
+            }
+
+            return await grain.AddAsync("c");
+        }
+    }
+
+    private static string Name(int build) =>
+        $"History`1[[Invoice, app, Version=1.{build}.0.0, Culture=neutral, PublicKeyToken=null]]";
+
+    private static GrainStateKey KeyOf(GrainId grain, string state) =>
+        GrainStateKey.Of("grains", Storages.ServiceName, grain, state);
+
+    private static async Task<GrainState<TestState>> ReadAsync(IGrainStorage storage, int build, GrainId grain)
+    {
+        var state = Storages.NewState();
+        await storage.ReadStateAsync(Name(build), grain, state);
+        return state;
+    }
+
+    private async Task LeaveAsync(GrainId grain, string state, BinaryData payload) => await _registers.PutAsync(
+        KeyOf(grain, state).Register, new GrainStateRecord(Cleared: false, FullName: null, payload).Encode());
+}
+
+public sealed class HistoryGrain<T> : JournaledGrain<TestState, T>, IHistoryGrain<T>
+    where T : class
+{
+    public async Task<int> AddAsync(T change)
+    {
+        RaiseEvent(change);
+        await ConfirmEvents();
+        return Version;
+    }
+
+    protected override void TransitionState(TestState state, T @event) => state.Text = $"{@event}";
+}
