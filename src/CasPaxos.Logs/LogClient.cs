@@ -50,8 +50,16 @@ public sealed class LogClient : IAsyncDisposable, IDisposable
         ListAsync(prefix, after: null, cancellationToken);
 
     /// <summary>Continues a listing after the log with a name, which need not exist; null to begin.</summary>
-    public async IAsyncEnumerable<LogState> ListAsync(
-        string prefix, string? after, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public IAsyncEnumerable<LogState> ListAsync(
+        string prefix, string? after, CancellationToken cancellationToken = default) =>
+        ListAsync(prefix, after, onDamaged: null, cancellationToken);
+
+    /// <summary>With an action, a damaged log is passed to it, and the listing goes on.</summary>
+    internal async IAsyncEnumerable<LogState> ListAsync(
+        string prefix,
+        string? after,
+        Action<LogDamagedException>? onDamaged,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var query = new ListQuery(LogKeys.PrefixOf(prefix))
         {
@@ -62,18 +70,19 @@ public sealed class LogClient : IAsyncDisposable, IDisposable
         {
             var page = await _context.RetryAsync(
                 $"{prefix}*", () => _context.Registers.ListAsync(query, cancellationToken), cancellationToken);
+            var damaged = page.Unreadable.Select(static one => new LogDamagedException(NameIn(one.Key), one.Problem))
+                .ToList();
+            damaged.ForEach(one => onDamaged?.Invoke(one));
             foreach (var register in page.Registers)
             {
-                var root = LogContext.Parse(NameIn(register.Key), () => LogRootFormat.Decode(register.Value));
-                if (root.Name.StartsWith(prefix, StringComparison.Ordinal))
+                if (Decode(register.Key, register.Value, onDamaged) is { } log
+                    && log.Name.StartsWith(prefix, StringComparison.Ordinal))
                 {
-                    yield return new LogState(root);
+                    yield return log;
                 }
             }
 
-            query = page.Unreadable is [var damaged, ..]
-                ? throw new LogDamagedException(NameIn(damaged.Key), damaged.Problem)
-                : query with { After = page.Next };
+            query = onDamaged is null && damaged is [var first, ..] ? throw first : query with { After = page.Next };
         }
         while (query.After is not null);
     }
@@ -89,6 +98,19 @@ public sealed class LogClient : IAsyncDisposable, IDisposable
     public void Dispose() => _ = Detached.Start(() => DisposeAsync().AsTask());
 
     private static string NameIn(RegisterKey key) => key.Text[LogKeys.Prefix.Length..];
+
+    private static LogState? Decode(RegisterKey key, ReadOnlyMemory<byte> value, Action<LogDamagedException>? onDamaged)
+    {
+        try
+        {
+            return new(LogContext.Parse(NameIn(key), () => LogRootFormat.Decode(value)));
+        }
+        catch (LogDamagedException damage) when (onDamaged is not null)
+        {
+            onDamaged(damage);
+            return null;
+        }
+    }
 
     private static LogContext ContextOf(IRegisterClient registers, LogOptions options)
     {

@@ -12,6 +12,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Configuration.Overrides;
+using Orleans.DurableJobs;
 using Orleans.Journaling;
 using Orleans.Journaling.Json;
 using Orleans.Providers;
@@ -98,6 +99,9 @@ public static class CasPaxosJournalExtensions
         var loaded = new LoadedShards(services, others);
         var watch = new ShardWatch(name, journals, loaded, others, services.GetRequiredService<ILogger<ShardWatch>>());
         watch.Participate(services);
-        return new JobShards(journals, clusterId, membership, others, loaded, watch);
+        var faults = new SearchFaults(name, loaded, others);
+        faults.Participate(services);
+        var times = new ShardTimes(services.GetRequiredService<IOptions<DurableJobsOptions>>());
+        return new JobShards(journals, clusterId, membership, others, loaded, watch, faults, times);
     }
 }

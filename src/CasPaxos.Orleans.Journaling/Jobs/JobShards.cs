@@ -18,7 +18,9 @@ internal sealed class JobShards(
     Lazy<IClusterMembershipService> membership,
     OtherClusters others,
     LoadedShards loaded,
-    ShardWatch watch) : IJournalStorageProvider, IJournalStorageCatalog, IDisposable
+    ShardWatch watch,
+    SearchFaults faults,
+    ShardTimes times) : IJournalStorageProvider, IJournalStorageCatalog, IDisposable
 {
     private const string Prefix = OrleansInternals.Jobs.JournalPrefix;
     private const string Owner = OrleansInternals.Jobs.OwnerProperty;
@@ -32,45 +34,30 @@ internal sealed class JobShards(
     {
         var journal = journals.Open(journalId);
         return IsShard(journalId)
-            ? new ShardStorage(journalId, journal, new ShardWriter(journalId, journal, loaded), this, watch)
+            ? new ShardStorage(journalId, journal, new(journalId, journal, loaded), this, watch, faults, times)
             : journal;
     }
 
     public async IAsyncEnumerable<JournalCatalogEntry> ListAsync(
         JournalCatalogListOptions? query = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        Dictionary<string, bool> running = [];
-        await foreach (var entry in journals.ListAsync(query, cancellationToken))
+        // Only Orleans' search has a latest time. Who counts the shards must not overlook a damaged one.
+        if (query is { Prefix: var prefix, MaxId.IsDefault: false } && IsShard(prefix))
         {
-            watch.Notice(entry.Id, IsShard(entry.Id) ? entry.Metadata?.Properties : null);
-            if (!IsShard(entry.Id) || entry.Metadata is not { } shard || !shard.Properties.ContainsKey(Version))
+            foreach (var entry in await SearchAsync(query, cancellationToken))
             {
                 yield return entry;
             }
-            else if (IsDisputed(entry.Id, shard) && !await loaded.RemoveIfDisposedAsync(entry.Id))
-            {
-                // Orleans must drop its copy before it claims the shard again, and does so only while it runs the copy.
-                // It starts only those that it finds to be its own, and reads the true owner before each job.
-                if (!await new ShardWriter(entry.Id, journals.Open(entry.Id), loaded).ReclaimAsync(cancellationToken))
-                {
-                    loaded.Doubt(entry.Id);
-                }
 
-                var properties = new Dictionary<string, string>(shard.Properties) { [Owner] = loaded.Self };
-                properties.Remove(Version);
-                yield return new(entry.Id, new JournalMetadata(shard.FormatKey, shard.ETag, properties));
-            }
-            else if (await IsOursAsync(shard.Properties, cancellationToken))
-            {
-                SearchUntilClaimed(shard.Properties, OwnerOf(shard.Properties));
-                yield return new(entry.Id, Without(shard, Version));
-            }
-            else if (!await IsInUseAsync(shard.Properties, running, cancellationToken))
-            {
-                SearchUntilClaimed(shard.Properties, owner: null);
+            yield break;
+        }
 
-                // Without an owner, the change of the cluster does not count as a crash that the shard has caused.
-                yield return new(entry.Id, Without(shard, Version, Owner));
+        Dictionary<string, bool> running = [];
+        await foreach (var entry in journals.ListAsync(query, cancellationToken))
+        {
+            if (await ShowAsync(entry, running, cancellationToken) is { } shown)
+            {
+                yield return shown;
             }
         }
     }
@@ -78,6 +65,7 @@ internal sealed class JobShards(
     public void Dispose()
     {
         watch.Dispose();
+        faults.Dispose();
         others.Dispose();
         journals.Dispose();
     }
@@ -95,7 +83,7 @@ internal sealed class JobShards(
         }
 
         await IsOursAsync(shard.Properties, cancellationToken); // Brings the membership up to date.
-        return Without(shard, Version);
+        return times.Show(Without(shard, Version));
     }
 
     /// <summary>Adds this cluster to properties that name a new owner.</summary>
@@ -118,6 +106,89 @@ internal sealed class JobShards(
 
     private static SiloAddress? OwnerOf(IReadOnlyDictionary<string, string> shard) =>
         shard.GetValueOrDefault(Owner) is { Length: > 0 } owner ? SiloAddress.FromParsableString(owner) : null;
+
+    /// <summary>Lists the shards that Orleans can use, and reports the others.</summary>
+    private async Task<List<JournalCatalogEntry>> SearchAsync(
+        JournalCatalogListOptions query, CancellationToken cancellationToken)
+    {
+        var hidden = faults.Begin();
+        List<JournalCatalogEntry> found = [];
+        List<string> problems = [];
+        Dictionary<string, bool> running = [];
+        try
+        {
+            var all = journals.ListAsync(query, damage => problems.Add(damage.Message), cancellationToken);
+            await foreach (var entry in all.Where(one => !hidden.Contains(one.Id)))
+            {
+                try
+                {
+                    // Orleans would start the disposed copy of a shard whose run has failed, and not read it again.
+                    await loaded.RemoveIfDisposedAsync(entry.Id);
+                    ShardTimes.RequireReadable((entry.Metadata ?? JournalMetadata.Empty).Properties);
+                    if (await ShowAsync(entry, running, cancellationToken) is { } shown)
+                    {
+                        found.Add(shown.Metadata is { } shard ? new(shown.Id, times.Show(shard)) : shown);
+                    }
+                }
+                catch (Exception failure) when (!cancellationToken.IsCancellationRequested)
+                {
+                    problems.Add(SearchFaults.Describe(entry.Id, failure));
+                }
+            }
+
+            return found;
+        }
+        catch (Exception failure) when (!cancellationToken.IsCancellationRequested)
+        {
+            problems.Insert(0, $"The shards cannot be listed: {failure.Message}");
+            throw;
+        }
+        finally
+        {
+            faults.End(problems);
+        }
+    }
+
+    /// <returns>Null for a shard that another cluster runs.</returns>
+    private async Task<JournalCatalogEntry?> ShowAsync(
+        JournalCatalogEntry entry, Dictionary<string, bool> running, CancellationToken cancellationToken)
+    {
+        watch.Notice(entry.Id, IsShard(entry.Id) ? entry.Metadata?.Properties : null);
+        if (!IsShard(entry.Id) || entry.Metadata is not { } shard || !shard.Properties.ContainsKey(Version))
+        {
+            return entry;
+        }
+
+        if (IsDisputed(entry.Id, shard) && !await loaded.RemoveIfDisposedAsync(entry.Id))
+        {
+            // Orleans must drop its copy before it claims the shard again, and does so only while it runs the copy.
+            // It starts only those that it finds to be its own, and reads the true owner before each job.
+            if (!await new ShardWriter(entry.Id, journals.Open(entry.Id), loaded).ReclaimAsync(cancellationToken))
+            {
+                loaded.Doubt(entry.Id);
+            }
+
+            var properties = new Dictionary<string, string>(shard.Properties) { [Owner] = loaded.Self };
+            properties.Remove(Version);
+            return new(entry.Id, new JournalMetadata(shard.FormatKey, shard.ETag, properties));
+        }
+
+        if (await IsOursAsync(shard.Properties, cancellationToken))
+        {
+            SearchUntilClaimed(shard.Properties, OwnerOf(shard.Properties));
+            return new(entry.Id, Without(shard, Version));
+        }
+
+        if (await IsInUseAsync(shard.Properties, running, cancellationToken))
+        {
+            return null;
+        }
+
+        SearchUntilClaimed(shard.Properties, owner: null);
+
+        // Without an owner, the change of the cluster does not count as a crash that the shard has caused.
+        return new(entry.Id, Without(shard, Version, Owner));
+    }
 
     /// <summary>A young silo claims only a few shards in each search, so searches go on until none is left.</summary>
     private void SearchUntilClaimed(IReadOnlyDictionary<string, string> shard, SiloAddress? owner)

@@ -5,12 +5,28 @@ namespace CasPaxos.Orleans.Jobs;
 
 /// <summary>The journal of a shard of jobs. Its metadata passes through <see cref="JobShards"/>.</summary>
 internal sealed class ShardStorage(
-    JournalId id, IJournalStorage journal, ShardWriter writer, JobShards shards, ShardWatch watch) : IJournalStorage
+    JournalId id,
+    IJournalStorage journal,
+    ShardWriter writer,
+    JobShards shards,
+    ShardWatch watch,
+    SearchFaults faults,
+    ShardTimes times) : IJournalStorage
 {
     public bool IsCompactionRequested => journal.IsCompactionRequested;
 
-    public ValueTask ReadAsync(IJournalStorageConsumer consumer, CancellationToken cancellationToken) =>
-        journal.ReadAsync(consumer, cancellationToken);
+    public async ValueTask ReadAsync(IJournalStorageConsumer consumer, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await journal.ReadAsync(consumer, cancellationToken);
+        }
+        catch (Exception failure) when (!cancellationToken.IsCancellationRequested)
+        {
+            faults.Hide(id, failure);
+            throw;
+        }
+    }
 
     public ValueTask AppendAsync(ReadOnlySequence<byte> value, CancellationToken cancellationToken) =>
         new(writer.WriteAsync(() => journal.AppendAsync(value, cancellationToken), cancellationToken));
@@ -21,8 +37,12 @@ internal sealed class ShardStorage(
     public ValueTask DeleteAsync(CancellationToken cancellationToken) => new(writer.DeleteAsync(cancellationToken));
 
     public async ValueTask<bool> CreateIfNotExistsAsync(
-        IReadOnlyDictionary<string, string>? metadata = null, CancellationToken cancellationToken = default) =>
-        await journal.CreateIfNotExistsAsync(await shards.SignAsync(metadata, cancellationToken), cancellationToken);
+        IReadOnlyDictionary<string, string>? metadata = null, CancellationToken cancellationToken = default)
+    {
+        times.RequireStartable(metadata);
+        var signed = await shards.SignAsync(metadata, cancellationToken);
+        return await journal.CreateIfNotExistsAsync(signed, cancellationToken);
+    }
 
     public async ValueTask<IJournalMetadata?> GetMetadataAsync(CancellationToken cancellationToken = default)
     {
@@ -45,8 +65,14 @@ internal sealed class ShardStorage(
     {
         try
         {
-            return await journal.UpdateMetadataAsync(
+            var shard = await journal.UpdateMetadataAsync(
                 await shards.SignAsync(set, cancellationToken), remove, expectedETag, cancellationToken);
+            return shard is null ? null : times.Show(shard);
+        }
+        catch (Exception failure) when (!cancellationToken.IsCancellationRequested)
+        {
+            faults.Hide(id, failure);
+            throw;
         }
         finally
         {

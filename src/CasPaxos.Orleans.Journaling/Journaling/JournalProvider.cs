@@ -34,13 +34,21 @@ internal sealed class JournalProvider(
             options.CompactionBytes,
             _calls);
 
+    public IAsyncEnumerable<JournalCatalogEntry> ListAsync(
+        JournalCatalogListOptions? query = null, CancellationToken cancellationToken = default) =>
+        ListAsync(query, onDamaged: null, cancellationToken);
+
+    /// <summary>With an action, a damaged log is passed to it, and the listing goes on.</summary>
     public async IAsyncEnumerable<JournalCatalogEntry> ListAsync(
-        JournalCatalogListOptions? query = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+        JournalCatalogListOptions? query,
+        Action<LogDamagedException>? onDamaged,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var (min, max) = (NameOf(query?.MinId), NameOf(query?.MaxId));
         var withMetadata = query?.IncludeMetadata == true;
         var after = IsOrdered(min) ? min![..^1] : null;
-        await using var logs = _logs.Client.ListAsync(NameOf(query?.Prefix) ?? prefix, after, cancellationToken)
+        await using var logs = _logs.Client
+            .ListAsync(NameOf(query?.Prefix) ?? prefix, after, onDamaged, cancellationToken)
             .GetAsyncEnumerator(cancellationToken);
         while (await JournalCalls.OnceAsync(() => logs.MoveNextAsync().AsTask()))
         {
