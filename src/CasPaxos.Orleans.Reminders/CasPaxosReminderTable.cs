@@ -27,6 +27,35 @@ internal sealed partial class CasPaxosReminderTable(
 
     public RangeReads RangeReads { get; init; } = new(services: null);
 
+    /// <summary>Gets the reminders that owe their first tick, before Orleans' service plans them.</summary>
+    /// <remarks>The second argument is true for one that was just written, and false for one in a listing.</remarks>
+    public Action<ReminderEntry, bool>? OnFirstTickOwed { get; set; }
+
+    /// <summary>Throws for a reminder that Orleans would refuse only after it has been stored.</summary>
+    public static void RequirePeriod(ReminderEntry entry)
+    {
+        if (entry.Period <= TimeSpan.Zero)
+        {
+            throw new ArgumentOutOfRangeException(
+                nameof(entry),
+                $"Reminder '{entry.ReminderName}' has the period {entry.Period}, which must be greater than zero. " +
+                "Nothing was changed. For a single tick, choose a long period, and unregister it in that tick.");
+        }
+    }
+
+    /// <summary>Leaves out the reminders without a period. Orleans would load no other of their range.</summary>
+    public ReminderTableData OnlyRunnable(ReminderTableData range)
+    {
+        foreach (var row in range.Reminders.Where(static row => row.Period <= TimeSpan.Zero))
+        {
+            LogUnreadable(
+                $"Reminder '{row.ReminderName}' of grain {row.GrainId} has the period {row.Period}. Unregister it, " +
+                "or register it again with a period greater than zero.");
+        }
+
+        return new(range.Reminders.Where(static row => row.Period > TimeSpan.Zero));
+    }
+
     public Task StartAsync(CancellationToken cancellationToken = default) => Task.CompletedTask;
 
     /// <summary>Cancels the calls in flight, and all later ones.</summary>
@@ -38,7 +67,7 @@ internal sealed partial class CasPaxosReminderTable(
         async stop =>
         {
             var found = new List<ReminderEntry>();
-            await ReadAsync(new ListQuery(_keys.PrefixOf(grainId)), found, stop);
+            await ReadAsync(new ListQuery(_keys.PrefixOf(grainId)), found, owing: null, stop);
             return new ReminderTableData(found);
         },
         cancellationToken);
@@ -50,6 +79,7 @@ internal sealed partial class CasPaxosReminderTable(
             async stop =>
             {
                 var found = new List<ReminderEntry>();
+                var owing = RangeReads.IsService ? new List<ReminderEntry>() : null;
                 if (onSilentTeam is not null && Obstacle is not null)
                 {
                     // Orleans' service would never start, and its callers would wait instead of learning the reason.
@@ -66,15 +96,16 @@ internal sealed partial class CasPaxosReminderTable(
                 if (begin < end)
                 {
                     var range = all with { After = _keys.Behind(begin), Through = _keys.Behind(end) };
-                    await ReadAsync(range, found, stop);
+                    await ReadAsync(range, found, owing, stop);
                 }
                 else
                 {
-                    await ReadAsync(all with { After = _keys.Behind(begin) }, found, stop);
-                    await ReadAsync(all with { Through = _keys.Behind(end) }, found, stop);
+                    await ReadAsync(all with { After = _keys.Behind(begin) }, found, owing, stop);
+                    await ReadAsync(all with { Through = _keys.Behind(end) }, found, owing, stop);
                 }
 
-                return new ReminderTableData(found);
+                owing?.ForEach(entry => OnFirstTickOwed?.Invoke(entry, false));
+                return OnlyRunnable(new(found));
             },
             cancellationToken));
 
@@ -125,6 +156,36 @@ internal sealed partial class CasPaxosReminderTable(
         return TryCreateAsync(_keys.Of(entry.GrainId, entry.ReminderName), value, cancellationToken);
     }
 
+    /// <summary>True if the reminder is stored unchanged, and no tick is known to have reached its grain.</summary>
+    public Task<bool> OwesFirstTickAsync(ReminderEntry entry, CancellationToken cancellationToken) => _calls.RunAsync(
+        async stop =>
+        {
+            var key = _keys.Of(entry.GrainId, entry.ReminderName);
+            return FindOwing(key, await registers.ReadAsync(key, timeout, stop), entry) is not null;
+        },
+        cancellationToken);
+
+    /// <summary>Stores that the first tick has come. The ETag stays, because the grain may hold it.</summary>
+    public Task SettleFirstTickAsync(ReminderEntry entry, CancellationToken cancellationToken) => _calls.RunAsync(
+        async stop =>
+        {
+            var key = _keys.Of(entry.GrainId, entry.ReminderName);
+            var seen = await registers.ReadAsync(key, timeout, stop);
+            while (FindOwing(key, seen, entry) is { } record)
+            {
+                var change = new Change.CompareAndSwap(seen.ETag, (record with { OwesFirstTick = false }).Encode());
+                if (await registers.DecideAsync(key, change, timeout, stop) is not Outcome.Refused refused)
+                {
+                    break;
+                }
+
+                seen = refused.Current;
+            }
+
+            return true;
+        },
+        cancellationToken);
+
     /// <summary>Stores the marker of a removal, unless the reminder has a register.</summary>
     public Task TryMarkAsync(GrainId grainId, string reminderName, CancellationToken cancellationToken) =>
         TryCreateAsync(_keys.Of(grainId, reminderName), [], cancellationToken);
@@ -148,6 +209,12 @@ internal sealed partial class CasPaxosReminderTable(
 
     private static bool HasReminder(Snapshot seen) => seen.Exists && !seen.Payload.IsEmpty;
 
+    private static ReminderRecord? FindOwing(RegisterKey key, Snapshot seen, ReminderEntry entry) =>
+        HasReminder(seen) && ReminderRecord.Read(key, seen.Payload) is { OwesFirstTick: true } record
+            && record.ETag == entry.ETag
+                ? record
+                : null;
+
     private Task<bool> TryCreateAsync(RegisterKey key, byte[] value, CancellationToken cancellationToken) =>
         _calls.RunAsync(
             async stop => await registers.DecideAsync(key, new Change.Create(value), timeout, stop) is Outcome.Applied,
@@ -155,12 +222,14 @@ internal sealed partial class CasPaxosReminderTable(
 
     private async Task<string?> UpsertAsync(ReminderEntry entry, CancellationToken cancellationToken)
     {
+        RequirePeriod(entry);
         if (Obstacle is { } obstacle)
         {
             throw new NotSupportedException($"Reminder '{entry.ReminderName}' would never run. {obstacle}");
         }
 
-        var made = ReminderRecord.From(entry);
+        // What a tool copies into the table has had its first tick.
+        var made = ReminderRecord.From(entry) with { OwesFirstTick = RangeReads.IsService };
         var key = _keys.Of(entry.GrainId, entry.ReminderName);
         var seen = await registers.ReadSeenAsync(key, timeout, cancellationToken);
         while (true)
@@ -174,6 +243,11 @@ internal sealed partial class CasPaxosReminderTable(
             switch (await registers.DecideAsync(key, change, timeout, cancellationToken))
             {
                 case Outcome.Applied:
+                    if (made.OwesFirstTick)
+                    {
+                        OnFirstTickOwed?.Invoke(made.ToEntry(key), true);
+                    }
+
                     return made.ETag;
                 case Outcome.Refused refused:
                     seen = refused.Current;
@@ -204,7 +278,8 @@ internal sealed partial class CasPaxosReminderTable(
     /// <summary>
     /// Reads the reminders of a listing. Unreadable ones are skipped and logged, so that the others still work.
     /// </summary>
-    private async Task ReadAsync(ListQuery query, List<ReminderEntry> found, CancellationToken cancellationToken)
+    private async Task ReadAsync(
+        ListQuery query, List<ReminderEntry> found, List<ReminderEntry>? owing, CancellationToken cancellationToken)
     {
         var readable = registers.ListReadableAsync(
             query with { WithValues = true },
@@ -214,7 +289,8 @@ internal sealed partial class CasPaxosReminderTable(
         {
             try
             {
-                var entry = ReminderRecord.Decode(register.Key, register.Value);
+                var record = ReminderRecord.Read(register.Key, register.Value);
+                var entry = record.ToEntry(register.Key);
                 if (_keys.Of(entry.GrainId, entry.ReminderName) != register.Key)
                 {
                     // It would run on the silo that owns this key's place on the ring, and a copy would run twice.
@@ -224,6 +300,10 @@ internal sealed partial class CasPaxosReminderTable(
                 }
 
                 found.Add(entry);
+                if (record.OwesFirstTick)
+                {
+                    owing?.Add(entry);
+                }
             }
             catch (InvalidDataException failure)
             {

@@ -31,6 +31,19 @@ internal sealed partial class MissedTicks(
     /// <summary>True if no tick is kept.</summary>
     public bool IsEmpty => _missed.IsEmpty;
 
+    /// <summary>True while a tick of this reminder may still be repeated.</summary>
+    public bool Holds(GrainId grain, string name) => _missed.ContainsKey((grain, name));
+
+    /// <summary>Takes a first tick that has failed. It is also repeated if its grain could not be reached.</summary>
+    public void KeepFirst(GrainId grain, string name, TickStatus status, Exception failure)
+    {
+        Keep(grain, name, status, failure);
+        if (IsUnreachable(failure) && _missed.TryGetValue((grain, name), out var tick))
+        {
+            tick.WasAbsent = true;
+        }
+    }
+
     /// <summary>Begins before the silo's first tick.</summary>
     public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
         nameof(MissedTicks),

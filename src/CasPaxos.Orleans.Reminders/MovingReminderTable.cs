@@ -38,7 +38,8 @@ internal sealed class MovingReminderTable(Lazy<IReminderTable> source, CasPaxosR
 
     public Task<ReminderTableData> ReadRows(uint begin, uint end, CancellationToken cancellationToken) =>
         target.RangeReads.RunAsync(
-            () => ReadAsync(table => table.ReadRows(begin, end, cancellationToken), cancellationToken));
+            async () => target.OnlyRunnable(
+                await ReadAsync(table => table.ReadRows(begin, end, cancellationToken), cancellationToken)));
 
     public Task<ReminderEntry?> ReadRow(GrainId grainId, string reminderName) =>
         ReadRow(grainId, reminderName, CancellationToken.None);
@@ -55,6 +56,7 @@ internal sealed class MovingReminderTable(Lazy<IReminderTable> source, CasPaxosR
 
     public async Task<string?> UpsertRow(ReminderEntry entry, CancellationToken cancellationToken)
     {
+        CasPaxosReminderTable.RequirePeriod(entry);
         if (!await gate.HasMovedAsync(cancellationToken))
         {
             var etag = await Source.UpsertRow(entry, cancellationToken);

@@ -13,7 +13,8 @@ internal sealed class RangeReads(IServiceProvider? services)
     /// <summary>The ranges whose reminders all run on this silo: for each end, the beginning.</summary>
     private readonly ConcurrentDictionary<uint, uint?> _loaded = new();
 
-    private bool IsService =>
+    /// <summary>True if the caller is Orleans' reminder service.</summary>
+    public bool IsService =>
         services?.GetService<IGrainContextAccessor>()?.GrainContext?.GrainId.Type == OrleansInternals.Reminders;
 
     /// <param name="begin">The place before the range.</param>

@@ -36,6 +36,9 @@ internal sealed class ReminderMove : SiloMove, ILifecycleParticipant<ISiloLifecy
 
     public IReminderTable Table { get; }
 
+    /// <summary>The table in registers, which during a move is only a part of <see cref="Table"/>.</summary>
+    public CasPaxosReminderTable Plain => _plain;
+
     public void Participate(ISiloLifecycle lifecycle)
     {
         if (_services.GetRequiredService<IReminderTable>() == Table)

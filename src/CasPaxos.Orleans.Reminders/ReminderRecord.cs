@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
 
 namespace CasPaxos.Orleans;
 
@@ -20,6 +21,13 @@ internal sealed record ReminderRecord(
     private static readonly JsonSerializerOptions Json =
         new(JsonSerializerDefaults.Web) { TypeInfoResolver = FormattedJson.Resolver };
 
+    /// <summary>
+    /// True from the registration until a tick has reached the grain. See <see cref="FirstTicks"/>. A silo that does
+    /// not know the property ignores it.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool OwesFirstTick { get; init; }
+
     public static ReminderRecord From(ReminderEntry entry) => new(
         FormatNow,
         entry.GrainId.ToString(),
@@ -30,22 +38,30 @@ internal sealed record ReminderRecord(
 
     public byte[] Encode() => JsonSerializer.SerializeToUtf8Bytes(this, Json);
 
+    /// <inheritdoc cref="Read"/>
+    public static ReminderEntry Decode(RegisterKey key, ReadOnlyMemory<byte> value) => Read(key, value).ToEntry(key);
+
     /// <summary>Decodes the value of a register.</summary>
     /// <exception cref="InvalidDataException">The value is not a reminder, or has an unknown format.</exception>
-    public static ReminderEntry Decode(RegisterKey key, ReadOnlyMemory<byte> value)
+    public static ReminderRecord Read(RegisterKey key, ReadOnlyMemory<byte> value)
     {
         var record = FormattedJson.Decode<ReminderRecord>(key, "reminder", FormatNow, Json, () => value);
-        return GrainId.TryParse(record.Grain, out var grain) && record.ETag is not null
-            && !string.IsNullOrWhiteSpace(record.Name) && record.Period > TimeSpan.Zero
-            ? new ReminderEntry
-            {
-                GrainId = grain,
-                ReminderName = record.Name,
-                StartAt = record.StartAt,
-                Period = record.Period,
-                ETag = record.ETag,
-            }
+        return GrainId.TryParse(record.Grain, out _) && record.ETag is not null && !string.IsNullOrEmpty(record.Name)
+            ? record
             : throw new InvalidDataException(
-                $"Register '{key}' contains a reminder without a grain, a name, an ETag or a period.");
+                $"Register '{key}' contains a reminder without a grain, a name or an ETag.");
     }
+
+    public ReminderEntry ToEntry(RegisterKey key) => new()
+    {
+        // The type of the grain may contain a slash too. Then only the key shows where it ends.
+        GrainId = Grain.AsSpan().Count('/') > 1 && ReminderKeys.TryParse(key.Text, () => Grain, out var parsed)
+            && $"{parsed.Grain}" == Grain
+                ? parsed.Grain
+                : GrainId.Parse(Grain),
+        ReminderName = Name,
+        StartAt = StartAt,
+        Period = Period,
+        ETag = ETag,
+    };
 }

@@ -57,6 +57,7 @@ public static class CasPaxosReminderExtensions
         services.TryAddSingleton(Make);
         GrainPresence.AddTo(services);
         services.TryAddSingleton<MissedTicks>();
+        services.TryAddSingleton<FirstTicks>();
         services.TryAddEnumerable(
             ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, MoveUnlessReplaced>());
         return services.AddSingleton(static provider => provider.GetRequiredService<ReminderMove>().Table);
@@ -86,6 +87,7 @@ public static class CasPaxosReminderExtensions
             {
                 services.GetRequiredService<ReminderMove>().Participate(lifecycle);
                 services.GetRequiredService<MissedTicks>().Participate(lifecycle);
+                services.GetRequiredService<FirstTicks>().Participate(lifecycle);
             }
         }
     }

@@ -4,7 +4,7 @@ namespace CasPaxos.Testing;
 
 /// <summary>
 /// A clock for Orleans' reminders that stands until a test starts it. Orleans skips a first tick whose time has passed
-/// while the reminder was written, so on a busy machine a test could wait for a whole period.
+/// while the reminder was written. A test needs this clock if that tick must come from Orleans, or with another table.
 /// </summary>
 /// <remarks>
 /// Read a reminder back before the start. Orleans plans its tick after it has answered the registration, and before

@@ -198,7 +198,7 @@ public sealed class ReminderContractTests(RegisterDatabases databases) : IDispos
         (string Key, string Record)[] strange =
         [
             ($"{prefix}copy", good),
-            ($"{prefix}%20", good.Replace("\"good\"", "\" \"", StringComparison.Ordinal)),
+            (prefix, good.Replace("\"good\"", "\"\"", StringComparison.Ordinal)),
             ($"{prefix}never", good.Replace("good", "never", StringComparison.Ordinal)
                 .Replace("\"period\":\"", "\"period\":\"-", StringComparison.Ordinal)),
             ("reminders/strange/zzz", "text"),
@@ -212,8 +212,9 @@ public sealed class ReminderContractTests(RegisterDatabases databases) : IDispos
         var ofGrain = await table.ReadRows(grain);
 
         Assert.Equal("good", Assert.Single(range.Reminders).ReminderName);
-        Assert.Equal("good", Assert.Single(ofGrain.Reminders).ReminderName);
-        Assert.All(strange, each => Assert.Contains(log.Messages, line => line.Contains($"'{each.Key}'")));
+        Assert.Equal(["good", "never"], ofGrain.Reminders.Select(row => row.ReminderName));
+        Assert.All(strange, each => Assert.Contains(
+            log.Messages, line => line.Contains($"'{each.Key}'") || line.Contains($"'{each.Key.Split('/')[^1]}' of")));
     }
 
     // Each reminder has its own register. So the size limit of a register limits neither their number nor their total
