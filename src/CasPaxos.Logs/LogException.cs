@@ -1,3 +1,5 @@
+using CasPaxos.Registers;
+
 namespace CasPaxos.Logs;
 
 /// <summary>A call of a log has failed. The derived type says what is known about its effect.</summary>
@@ -7,5 +9,9 @@ public abstract class LogException : Exception
         : base($"Log '{logName}' {problem}", cause) => LogName = logName;
 
     /// <summary>The name of the log.</summary>
-    public string LogName { get; }
+    public string LogName
+    {
+        get => ExceptionData.Get<string>(this) ?? "";
+        private init => ExceptionData.Set(this, value);
+    }
 }

@@ -1,3 +1,5 @@
+using CasPaxos.Registers;
+
 namespace CasPaxos.Logs;
 
 /// <summary>
@@ -11,5 +13,9 @@ public sealed class LogOutcomeUnknownException : LogException
             : "Repeat the call. The same batch is never appended twice.")) => IsPermanent = isPermanent;
 
     /// <summary>True if the log no longer shows whether the change was applied. It cannot be applied later.</summary>
-    public bool IsPermanent { get; }
+    public bool IsPermanent
+    {
+        get => ExceptionData.Get<bool>(this);
+        private init => ExceptionData.Set(this, value);
+    }
 }

@@ -1,3 +1,5 @@
+using CasPaxos.Registers;
+
 namespace CasPaxos.Logs;
 
 /// <summary>The entries or the snapshot that a reader wants are no longer retained.</summary>
@@ -8,5 +10,9 @@ public sealed class LogTrimmedException : LogException
         First = first;
 
     /// <summary>The first index that the log had then.</summary>
-    public long First { get; }
+    public long First
+    {
+        get => ExceptionData.Get<long>(this);
+        private init => ExceptionData.Set(this, value);
+    }
 }

@@ -1,9 +1,11 @@
 using System.Reflection;
 using System.Runtime.Loader;
+using CasPaxos.Orleans.Wire;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
 using Orleans.Serialization.Configuration;
+using Orleans.Serialization.Serializers;
 
 namespace CasPaxos.Orleans;
 
@@ -14,7 +16,10 @@ namespace CasPaxos.Orleans;
 internal sealed class OwnSerializers(IServiceProvider services) : IConfigureOptions<TypeManifestOptions>
 {
     public static void AddTo(IServiceCollection services) => services.TryAddEnumerable(
-        ServiceDescriptor.Singleton<IConfigureOptions<TypeManifestOptions>, OwnSerializers>());
+    [
+        ServiceDescriptor.Singleton<IConfigureOptions<TypeManifestOptions>, OwnSerializers>(),
+        ServiceDescriptor.Singleton<ISpecializableCodec, ForeignCauses>(),
+    ]);
 
     /// <summary>Each library that the host uses has added its services by now, and so it is loaded.</summary>
     public void Configure(TypeManifestOptions options)

@@ -1,3 +1,4 @@
+using CasPaxos.Registers;
 using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Orleans;
@@ -13,7 +14,11 @@ public sealed class SlotStoreException : Exception
         : base(message, innerException) => MayPass = mayPass;
 
     /// <summary>True if waiting may help.</summary>
-    public bool MayPass { get; }
+    public bool MayPass
+    {
+        get => ExceptionData.Get<bool>(this);
+        private init => ExceptionData.Set(this, value);
+    }
 
     internal static SlotStoreException From(ClusterException refused) =>
         new(refused.Message, refused.MayPass, refused.InnerException);

@@ -7,5 +7,9 @@ public abstract class RegisterException : Exception
         : base(message) => Outcome = outcome;
 
     /// <summary>What is known about the operation.</summary>
-    public Outcome Outcome { get; }
+    public Outcome Outcome
+    {
+        get => field ?? ExceptionData.GetOutcome(this);
+        private init => field = ExceptionData.SetOutcome(this, value);
+    }
 }

@@ -11,5 +11,9 @@ public sealed class AcceptorUnavailableException : Exception
         : base(message, innerException) => MayHaveTakenEffect = mayHaveTakenEffect;
 
     /// <summary>False only if no request of the batch took effect, and none ever will.</summary>
-    public bool MayHaveTakenEffect { get; }
+    public bool MayHaveTakenEffect
+    {
+        get => ExceptionData.Get<bool>(this);
+        private init => ExceptionData.Set(this, value);
+    }
 }
