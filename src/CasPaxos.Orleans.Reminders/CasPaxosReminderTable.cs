@@ -156,7 +156,7 @@ internal sealed partial class CasPaxosReminderTable(
         return TryCreateAsync(_keys.Of(entry.GrainId, entry.ReminderName), value, cancellationToken);
     }
 
-    /// <summary>True if the reminder is stored unchanged, and no tick is known to have reached its grain.</summary>
+    /// <summary>True if the reminder is stored unchanged, and no tick of it is known to have ended.</summary>
     public Task<bool> OwesFirstTickAsync(ReminderEntry entry, CancellationToken cancellationToken) => _calls.RunAsync(
         async stop =>
         {

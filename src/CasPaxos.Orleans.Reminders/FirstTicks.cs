@@ -182,7 +182,7 @@ internal sealed partial class FirstTicks(
                     tick.Work = Detached.Run(() => FinishAsync(tick));
                 }
             }
-            else if (tick.Stage == Stage.Fired && !missed.Holds(tick.Key.Grain, tick.Key.Name))
+            else if (MaySettle(tick))
             {
                 tick.Work = Detached.Run(() => FinishAsync(tick));
             }
@@ -204,7 +204,7 @@ internal sealed partial class FirstTicks(
                 await DeliverAsync(tick);
             }
 
-            if (tick.Stage == Stage.Fired && !missed.Holds(tick.Key.Grain, tick.Key.Name))
+            if (MaySettle(tick))
             {
                 await tables.Plain.SettleFirstTickAsync(tick.Entry, _stop.Token);
                 Forget(tick);
@@ -246,6 +246,13 @@ internal sealed partial class FirstTicks(
 
         tick.Stage = Stage.Fired;
     }
+
+    /// <summary>
+    /// A running silo repeats a failed tick from its memory. If the register still owed it, a silo that joins with the
+    /// grain's class would deliver it too. A silo that stops leaves it to the next one.
+    /// </summary>
+    private bool MaySettle(Tick tick) =>
+        tick.Stage == Stage.Fired && (IsActive || !missed.Holds(tick.Key.Grain, tick.Key.Name));
 
     private bool IsCurrent(Tick tick) => _owed.GetValueOrDefault(tick.Key) == tick;
 

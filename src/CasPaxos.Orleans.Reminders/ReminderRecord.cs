@@ -22,7 +22,7 @@ internal sealed record ReminderRecord(
         new(JsonSerializerDefaults.Web) { TypeInfoResolver = FormattedJson.Resolver };
 
     /// <summary>
-    /// True from the registration until a tick has reached the grain. See <see cref="FirstTicks"/>. A silo that does
+    /// True from the registration until the call of a tick has ended. See <see cref="FirstTicks"/>. A silo that does
     /// not know the property ignores it.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
