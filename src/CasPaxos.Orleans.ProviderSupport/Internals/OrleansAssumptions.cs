@@ -29,7 +29,7 @@ internal static class OrleansAssumptions
     public static IReadOnlyList<OrleansAssumption> All { get; } =
     [
         .. OfGuards().Select(static one => one with { OnlyWith = Service }), .. OfStreams(), .. OfDepartures(),
-        .. OfOthers(),
+        .. OfLinks(), .. OfOthers(),
     ];
 
     private static OrleansAssumption[] OfGuards() =>
@@ -64,6 +64,8 @@ internal static class OrleansAssumptions
                 (Consumer.HandshakeArgument, Consumer.HandshakeType.Split('.')[^1]))
             && type.GetMethods().Where(static one => one.Name is Consumer.Handshake or Consumer.Deliver)
                 .All(static one => one.ReturnType.GenericTypeArguments is [{ FullName: Consumer.HandshakeType }]));
+        yield return Streaming(Consumer.Extension.Split('.')[^1], "keep events that have no handler", static type =>
+            Has<IDictionary>(type, Consumer.HandlesField));
         yield return Streaming("StreamHandshakeToken", "read and move the position of a consumer", static type =>
         {
             var token = Activator.CreateInstance(
@@ -90,6 +92,7 @@ internal static class OrleansAssumptions
             type.GetCustomAttribute<GrainTypeAttribute>()?.GetGrainType(null!, type).ToString()
                 == Subscriptions.GrainType
             && type.Assembly.GetType(Subscriptions.StateType) is not null
+            && type.Assembly.GetType(Subscriptions.PublisherType) is not null
             && Has<IStorage>(type, Subscriptions.StorageField));
         yield return Streaming(Agent.TypeName.Split('.')[^1], "keep events for absent subscribers", static type =>
             type.GetField(Agent.LookupsField, Any)?.FieldType.Name == "IStreamPubSub");
@@ -117,6 +120,16 @@ internal static class OrleansAssumptions
         static OrleansAssumption Runtime(string type, Func<Type, bool> holds) =>
             new("Orleans.Runtime", type, "stop a silo without failed calls", holds, "CasPaxos.Orleans.Clustering");
     }
+
+    private static OrleansAssumption[] OfLinks() =>
+    [
+        new("Orleans.Core", SiloLinks.Manager, "keep its connection to a restarted silo", static type =>
+            Has<IDictionary>(type, SiloLinks.Entries)
+            && type.GetField(SiloLinks.Entries, Any)!.FieldType.GenericTypeArguments[1]
+                .GetProperty(SiloLinks.Connections)!.PropertyType.IsAssignableTo(typeof(IEnumerable))),
+        new("Orleans.Runtime", SiloLinks.Connection, "keep its connection to a restarted silo", static type =>
+            type.GetProperty(SiloLinks.Peer)?.PropertyType == typeof(SiloAddress)),
+    ];
 
     private static OrleansAssumption[] OfOthers() =>
     [

@@ -89,6 +89,16 @@ internal static class OrleansInternals
             : owner.GetType().GetField(member, Any)!.GetValue(owner);
     }
 
+    /// <summary>Where a silo keeps its connections by address, and the silo that has answered on each.</summary>
+    public static class SiloLinks
+    {
+        public const string Manager = "Orleans.Runtime.Messaging.ConnectionManager";
+        public const string Entries = "connections";
+        public const string Connections = "Connections";
+        public const string Connection = "Orleans.Runtime.Messaging.SiloConnection";
+        public const string Peer = "RemoteSiloAddress";
+    }
+
     /// <summary>Where a client keeps its gateways. The method stops new calls through one, but keeps it open.</summary>
     public static class ClientGateways
     {
@@ -122,6 +132,10 @@ internal static class OrleansInternals
         public const int BatchArgument = 2;
         public const int HandshakeArgument = 3;
 
+        /// <summary>The grain's side of the calls, and its dictionary of handles by subscription.</summary>
+        public const string Extension = "Orleans.Streams.StreamConsumerExtension";
+        public const string HandlesField = "allStreamObservers";
+
         /// <summary>Both calls return this type. It wraps the token of the consumer's position.</summary>
         public const string HandshakeType = "Orleans.Streams.StreamHandshakeToken";
 
@@ -149,6 +163,7 @@ internal static class OrleansInternals
         public const string GrainType = "pubsubrendezvous";
         public const string StateName = "PubSubRendezvousGrain";
         public const string StateType = "Orleans.Streams.PubSubGrainState";
+        public const string PublisherType = "Orleans.Streams.PubSubPublisherState";
         public const string Subscribe = "RegisterConsumer";
         public const int StreamArgument = 1;
         public const int SubscriberArgument = 2;
