@@ -86,6 +86,7 @@ public static class CasPaxosGrainStorageServiceCollectionExtensions
     private static void AddSharedServices(IServiceCollection services)
     {
         ProviderHosts.AddTo(services);
+        SubscriptionJson.AddTo(services);
         services.TryAddEnumerable(ServiceDescriptor.Transient<
             IPostConfigureOptions<CasPaxosGrainStorageOptions>,
             DefaultStorageProviderSerializerOptionsConfigurator<CasPaxosGrainStorageOptions>>());
