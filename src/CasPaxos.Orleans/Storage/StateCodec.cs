@@ -90,7 +90,7 @@ internal sealed partial class StateCodec : IStateChain
 
         if (!record.IsBinary)
         {
-            var usual = _options.GrainStorageSerializer.Deserialize<T>(record.Payload);
+            var usual = SubscriptionJson.Deserialize<T>(_options.GrainStorageSerializer, record.Payload);
             Forget(owner);
             return usual;
         }
