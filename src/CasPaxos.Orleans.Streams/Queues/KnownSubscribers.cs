@@ -8,7 +8,7 @@ namespace CasPaxos.Orleans.Streaming;
 /// <summary>
 /// The grain classes that subscribe implicitly, with those that no running silo has (rule F15). Orleans knows only the
 /// running ones, and takes the events of others for delivered. The metadata of an empty log keeps the list through a
-/// restart of all silos. Safe for concurrent use.
+/// restart of all silos. Only an operator removes an absent class from it. Safe for concurrent use.
 /// </summary>
 internal sealed partial class KnownSubscribers(
     StreamHost host, GrainBindingsResolver running, GrainPresence presence, ILogger<KnownSubscribers> logger)
@@ -31,9 +31,6 @@ internal sealed partial class KnownSubscribers(
     private long _lookingWith = long.MinValue;
     private long _lookedWith = long.MinValue;
     private int _failures;
-
-    /// <summary>A class that stays away for so long was removed. Its dead letters would fill the disk.</summary>
-    public TimeSpan Memory { get; set; } = TimeSpan.FromDays(7);
 
     /// <summary>The classes. It is another array after each change.</summary>
     public GrainBindings[] Classes
@@ -116,22 +113,7 @@ internal sealed partial class KnownSubscribers(
         return attendance;
     }
 
-    private async Task LookAsync()
-    {
-        foreach (var type in Classes.Select(static one => one.GrainType))
-        {
-            if (presence.FindAbsence(type) >= Memory)
-            {
-                LogForgotten(host.Provider.Name, type, Memory.TotalDays);
-                lock (_gate)
-                {
-                    _unsaved[$"{type}"] = null;
-                }
-            }
-        }
-
-        await SaveAsync(await ReadAsync(CancellationToken.None), CancellationToken.None);
-    }
+    private async Task LookAsync() => await SaveAsync(await ReadAsync(CancellationToken.None), CancellationToken.None);
 
     private async Task<LogState?> ReadAsync(CancellationToken cancellationToken)
     {
@@ -218,11 +200,6 @@ internal sealed partial class KnownSubscribers(
         "{Fate}. Start a silo that has it. If it was an implicit subscriber and you have removed it, run " +
         "'caspaxos log delete {Log} --force' with --direct.")]
     private partial void LogAbsent(string provider, GrainType grainType, string fate, string log);
-
-    [LoggerMessage(4848, LogLevel.Warning,
-        "The stream provider '{Provider}' no longer keeps events for the implicit subscriber '{GrainType}', because " +
-        "no silo has had that grain type for {Days} days.")]
-    private partial void LogForgotten(string provider, GrainType grainType, double days);
 
     [LoggerMessage(
         EventId = 4849,

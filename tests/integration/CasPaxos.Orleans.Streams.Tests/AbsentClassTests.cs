@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using CasPaxos.Orleans.Streaming;
 using CasPaxos.Testing;
+using CasPaxos.Testing.Clocks;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.DurableJobs;
@@ -132,6 +133,25 @@ public sealed class AbsentClassTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
+    public async Task Events_are_kept_for_a_class_that_has_been_away_for_a_year()
+    {
+        var clock = new ManualClock();
+        _add = silo => silo.Services.AddSingleton(
+            services => new GrainPresence(services.GetRequiredService<IClusterManifestProvider>(), clock));
+        await using var node = await StartAfterWorkerAsync();
+        await node.PublishAsync(_stream, 0, 1);
+        await node.WaitForLogAsync(Absent);
+        clock.Advance(TimeSpan.FromDays(365));
+        await Task.Delay(TimeSpan.FromSeconds(11)); // The silo compares its list with the stored one meanwhile.
+
+        await node.PublishAsync(StreamCluster.NewStream(NumberReaderGrain.Namespace), 0, 1);
+        await node.DrainAsync();
+
+        Assert.Equal(2, await node.Admin.ListDeadLettersAsync().CountAsync());
+    }
+
+    [Fact]
     public async Task Events_become_dead_letters_if_the_class_stays_away()
     {
         await using var node = await StartAfterWorkerAsync();
@@ -147,11 +167,9 @@ public sealed class AbsentClassTests
         Assert.All(letters, static one => Assert.Contains("No running silo has", one.Error, StringComparison.Ordinal));
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
+    [Fact]
     [Trait("Category", "Slow")]
-    public async Task A_removed_class_is_forgotten_by_an_operator_or_in_the_end(bool byOperator)
+    public async Task A_removed_class_is_forgotten_by_an_operator()
     {
         await using var node = await StartAfterWorkerAsync();
         var host = node.Services.GetRequiredKeyedService<StreamHost>(SingleSilo.Provider);
@@ -159,8 +177,7 @@ public sealed class AbsentClassTests
         await node.PublishAsync(_stream, 0, 3);
         await node.WaitForLogAsync(Absent);
 
-        KnownOn(node).Memory = byOperator ? TimeSpan.MaxValue : TimeSpan.Zero;
-        await (byOperator ? list.DeleteAsync() : Task.CompletedTask);
+        await list.DeleteAsync();
         await node.DrainAsync();
 
         Assert.Empty(await node.Admin.ListDeadLettersAsync().ToListAsync());
