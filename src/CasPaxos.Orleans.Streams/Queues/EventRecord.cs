@@ -74,8 +74,8 @@ internal readonly record struct EventRecord(
         return data;
     }
 
-    public object?[] ReadEvents(Serializer serializer) => serializer.Deserialize<object?[]>(Events.Span)!;
+    public object?[] ReadEvents(Serializer serializer) => EventReader.Of(serializer).Read<object?[]>(Events);
 
     public Dictionary<string, object>? ReadContext(Serializer serializer) =>
-        Context.IsEmpty ? null : serializer.Deserialize<Dictionary<string, object>>(Context.Span);
+        Context.IsEmpty ? null : EventReader.Of(serializer).Read<Dictionary<string, object>>(Context);
 }
