@@ -44,6 +44,7 @@ internal static class FailoverHosting
         services.AddParticipant<HeartbeatResponder>();
         services.AddParticipant<CrashWatch>().AddParticipant<SilenceWatch>().AddParticipant<Departure>();
         services.AddParticipant<ReachWatch>();
+        SuccessorConnections.AddTo(services);
         services.AddSingleton<ILivenessSource>(static provider => provider.GetRequiredService<ReachWatch>());
         services.AddSingleton<SetupPart>(static provider => provider.GetRequiredService<ProbeSettings>().AddTo);
         services.AddSingleton<StartWarnings>();
