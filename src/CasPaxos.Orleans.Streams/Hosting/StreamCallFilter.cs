@@ -31,6 +31,7 @@ internal sealed class StreamCallFilter(IServiceProvider services, StartAnnouncem
         return type == QueueMap.QueueType ? GrainCallers.IsClient(context.SourceId) ? PublishAsync(context)
                 : context.Invoke()
             : type == Subscriptions ? SubscribeAsync(context)
+            : context.MethodName == OrleansInternals.Consumer.Deliver ? MissingHandlers.DeliverOrRefuseAsync(context)
             : context.Invoke();
     }
 
@@ -73,12 +74,19 @@ internal sealed class StreamCallFilter(IServiceProvider services, StartAnnouncem
         }
     }
 
-    /// <summary>After an import of the subscriptions, their write would fail, and Orleans log an error.</summary>
-    private static Task ReloadAsync(IIncomingGrainCallContext context) => context.Grain.GetType()
-        .GetField(Rendezvous.StorageField, BindingFlags.Instance | BindingFlags.NonPublic)
-        ?.GetValue(context.Grain) is IStorage state
-        ? state.ReadStateAsync()
-        : Task.CompletedTask;
+    /// <summary>
+    /// After an import of the subscriptions, their write would fail, and Orleans log an error. A failed read must not
+    /// prevent the write: it removes the agent, which may be what the application's serializer cannot read.
+    /// </summary>
+    private static async Task ReloadAsync(IIncomingGrainCallContext context)
+    {
+        if (context.Grain.GetType().GetField(Rendezvous.StorageField, BindingFlags.Instance | BindingFlags.NonPublic)
+            ?.GetValue(context.Grain) is IStorage state)
+        {
+            await state.ReadStateAsync().ConfigureAwait(
+                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        }
+    }
 
     private async Task PublishAsync(IIncomingGrainCallContext context)
     {

@@ -23,6 +23,8 @@ internal sealed partial class ConsumerFilter(AgentCaches caches, SiloOutages out
 
     private readonly ConcurrentDictionary<GrainId, StuckReporter> _agents = [];
     private readonly ConsumerCalls _calls = new();
+    private readonly MissingHandlers _missing = new();
+    private readonly LostReads _reads = new();
 
     /// <summary>Needs no disposal, because it has no timer.</summary>
     private readonly CancellationTokenSource _stop = new();
@@ -41,7 +43,8 @@ internal sealed partial class ConsumerFilter(AgentCaches caches, SiloOutages out
         if (context.TargetId.Type == QueueMap.QueueType)
         {
             var grace = context.MethodName == nameof(IQueueGrain.PollAsync) ? PollGrace : Grace;
-            return outages.WatchAsync(context.Invoke(), grace);
+            var call = LostReads.IsRead(context.MethodName) ? _reads.InvokeAsync(context) : context.Invoke();
+            return outages.WatchAsync(call, grace);
         }
 
         if (context.SourceId is not { } agent || agent.Type != OrleansInternals.StreamAgent)
@@ -102,7 +105,7 @@ internal sealed partial class ConsumerFilter(AgentCaches caches, SiloOutages out
         async Task<bool> SendAsync(object? handshake)
         {
             call.SetArgument(HandshakeArgument, handshake!);
-            await CallAsync(context, batches[0].Delivery);
+            await _missing.WatchAsync(CallAsync(context, batches[0].Delivery), context, batches);
             return context.Result is null;
         }
 
