@@ -30,10 +30,11 @@ public sealed record RegisterHealth(
     /// background job keeps failing. The entry <c>evictions</c> exists while the eviction of a silo is refused,
     /// and the entry <c>features</c> while the silo has features that cannot work on replicas in grain storage. The
     /// entry <c>replicas</c> exists while the settings name three or more replicas, but the cluster has one or two.
+    /// An entry <c>streams of PROVIDER</c> exists while a queue of that provider makes no progress.
     /// </summary>
     public bool IsDegraded => IsUsable
         && (Backup is { Degrades: true } || Clock is not null || Expiry is not null || Jobs is not null
-            || Evictions is not null || Features is not null || Replicas is not null
+            || Evictions is not null || Features is not null || Replicas is not null || Streams is not null
             || Slots.Any(slot => !slot.Reachable || (slot.Warning ?? slot.Store?.Warning) is not null));
 
     /// <summary>The teams, in their order; null unless there are several.</summary>
@@ -69,6 +70,9 @@ public sealed record RegisterHealth(
     /// <summary>In the entry <c>replicas</c>, how many the cluster lacks; otherwise null.</summary>
     internal string? Replicas { get; init; }
 
+    /// <summary>In the entries of streams, which queues make no progress; otherwise null.</summary>
+    internal string? Streams { get; init; }
+
     /// <summary>
     /// True if any registers can be used. All silos see the same sick team, so taking them out of service would stop
     /// the other teams too.
@@ -77,7 +81,7 @@ public sealed record RegisterHealth(
 
     /// <summary>Describes the problems and the warnings; empty if there are none.</summary>
     public override string ToString() => Problem ?? Clock?.Warning ?? Expiry ?? Jobs ?? Evictions ?? Features
-        ?? Replicas ?? Backup?.ToString()
+        ?? Replicas ?? Streams ?? Backup?.ToString()
         ?? string.Join(' ', TeamHealth.ProblemsOf(Teams).Concat(Slots.Select(FindProblem).OfType<string>()));
 
     private static string? FindProblem(SlotHealth slot) => slot.Reachable

@@ -5,13 +5,15 @@ using Orleans.Streams;
 namespace CasPaxos.Orleans.Streaming;
 
 /// <summary>Runs the pulling agent of each queue on the silo that <see cref="QueueMap"/> computes.</summary>
-internal sealed class QueueBalancer(StreamHost host, GrowthWatch growth) : IStreamQueueBalancer, IDisposable
+internal sealed class QueueBalancer(StreamHost host, GrowthWatch growth, StallWatch stalls)
+    : IStreamQueueBalancer, IDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
 
     private readonly Lock _gate = new();
     private readonly HashSet<IStreamQueueBalanceListener> _listeners = [];
     private JobLoop? _growing;
+    private JobLoop? _watching;
     private IStreamQueueMapper _mapper = null!;
     private QueueId[] _mine = [];
     private ((MembershipVersion, MajorMinorVersion) Silos, int Queues)? _seen;
@@ -21,6 +23,7 @@ internal sealed class QueueBalancer(StreamHost host, GrowthWatch growth) : IStre
     {
         _mapper = queueMapper;
         _growing = growth.Start();
+        _watching = stalls.Start();
         _timer = host.Time.CreateDetachedTimer(_ => Look(), null, Interval, Interval);
         return Task.CompletedTask;
     }
@@ -60,6 +63,7 @@ internal sealed class QueueBalancer(StreamHost host, GrowthWatch growth) : IStre
     {
         _timer?.Dispose();
         _growing?.Cancel();
+        _watching?.Cancel();
     }
 
     private QueueId[] FindMine() =>

@@ -112,6 +112,7 @@ public static class CasPaxosStreamExtensions
         services.AddSingleton<StartAnnouncement>();
         LocalActivations.AddTo(services);
         GrainPresence.AddTo(services);
+        SuccessorConnections.AddTo(services);
         OrleansCheck.AddTo(services);
         FilterBypass.AddTo(services);
         services.AddPlacementDirector<QueuePlacement, QueuePlacementDirector>();
@@ -160,7 +161,9 @@ public static class CasPaxosStreamExtensions
             name,
             CreateAdapter,
             stream => stream.ConfigurePartitionBalancing((provider, _) => new QueueBalancer(
-                HostOf(provider), ActivatorUtilities.CreateInstance<GrowthWatch>(provider, HostOf(provider)))));
+                HostOf(provider),
+                ActivatorUtilities.CreateInstance<GrowthWatch>(provider, HostOf(provider)),
+                ActivatorUtilities.CreateInstance<StallWatch>(provider, HostOf(provider)))));
 
         StreamHost HostOf(IServiceProvider provider) => provider.GetRequiredKeyedService<StreamHost>(name);
 
