@@ -135,6 +135,14 @@ public abstract class CallTests(SharedCluster shared)
     [Trait("Category", "Slow")]
     public sealed class OnDatabases(Databases databases) : CallTests(databases);
 
+    [Collection(nameof(TextJsonNodes))]
+    [Trait("Category", "Slow")]
+    public sealed class WithTextJson(TextJsonNodes nodes) : CallTests(nodes);
+
+    [Collection(nameof(BinaryNodes))]
+    [Trait("Category", "Slow")]
+    public sealed class WithBinary(BinaryNodes nodes) : CallTests(nodes);
+
     [Collection(nameof(AdoNet))]
     [Trait("Category", "Slow")]
     public sealed class OnAdoNet(AdoNet adoNet) : CallTests(adoNet);

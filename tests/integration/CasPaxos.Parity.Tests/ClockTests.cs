@@ -100,6 +100,14 @@ public abstract class ClockTests(SharedCluster shared)
     [Trait("Category", "Slow")]
     public sealed class OnDatabases(Databases databases) : ClockTests(databases);
 
+    [Collection(nameof(TextJsonNodes))]
+    [Trait("Category", "Slow")]
+    public sealed class WithTextJson(TextJsonNodes nodes) : ClockTests(nodes);
+
+    [Collection(nameof(BinaryNodes))]
+    [Trait("Category", "Slow")]
+    public sealed class WithBinary(BinaryNodes nodes) : ClockTests(nodes);
+
     [Collection(nameof(AdoNet))]
     [Trait("Category", "Slow")]
     public sealed class OnAdoNet(AdoNet adoNet) : ClockTests(adoNet);

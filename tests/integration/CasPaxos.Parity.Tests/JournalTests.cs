@@ -78,6 +78,14 @@ public abstract class JournalTests(SharedCluster shared)
     [Trait("Category", "Slow")]
     public sealed class OnDatabases(Databases databases) : JournalTests(databases);
 
+    [Collection(nameof(TextJsonNodes))]
+    [Trait("Category", "Slow")]
+    public sealed class WithTextJson(TextJsonNodes nodes) : JournalTests(nodes);
+
+    [Collection(nameof(BinaryNodes))]
+    [Trait("Category", "Slow")]
+    public sealed class WithBinary(BinaryNodes nodes) : JournalTests(nodes);
+
     [Collection(nameof(AdoNet))]
     [Trait("Category", "Slow")]
     public sealed class OnAdoNet(AdoNet adoNet) : JournalTests(adoNet);

@@ -64,6 +64,14 @@ public abstract class ObserverTests(SharedCluster shared)
     [Trait("Category", "Slow")]
     public sealed class OnDatabases(Databases databases) : ObserverTests(databases);
 
+    [Collection(nameof(TextJsonNodes))]
+    [Trait("Category", "Slow")]
+    public sealed class WithTextJson(TextJsonNodes nodes) : ObserverTests(nodes);
+
+    [Collection(nameof(BinaryNodes))]
+    [Trait("Category", "Slow")]
+    public sealed class WithBinary(BinaryNodes nodes) : ObserverTests(nodes);
+
     [Collection(nameof(AdoNet))]
     [Trait("Category", "Slow")]
     public sealed class OnAdoNet(AdoNet adoNet) : ObserverTests(adoNet);

@@ -201,6 +201,14 @@ public abstract class StateTests(SharedCluster shared)
     [Collection(nameof(Databases))]
     public sealed class OnDatabases(Databases databases) : StateTests(databases);
 
+    [Collection(nameof(TextJsonNodes))]
+    [Trait("Category", "Slow")]
+    public sealed class WithTextJson(TextJsonNodes nodes) : StateTests(nodes);
+
+    [Collection(nameof(BinaryNodes))]
+    [Trait("Category", "Slow")]
+    public sealed class WithBinary(BinaryNodes nodes) : StateTests(nodes);
+
     [Collection(nameof(AdoNet))]
     [Trait("Category", "Slow")]
     public sealed class OnAdoNet(AdoNet adoNet) : StateTests(adoNet);

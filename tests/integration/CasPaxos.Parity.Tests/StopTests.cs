@@ -102,6 +102,20 @@ public abstract class StopTests
             Task.FromResult<IProviders>(new NodeProviders(nodes));
     }
 
+    [Collection(nameof(TextJsonNodes))]
+    public sealed class WithTextJson : StopTests
+    {
+        protected override Task<IProviders> ProvidersAsync(int nodes) =>
+            Task.FromResult<IProviders>(new NodeProviders(nodes, Hosts.TextJson));
+    }
+
+    [Collection(nameof(BinaryNodes))]
+    public sealed class WithBinary : StopTests
+    {
+        protected override Task<IProviders> ProvidersAsync(int nodes) =>
+            Task.FromResult<IProviders>(new NodeProviders(nodes, Hosts.Binary));
+    }
+
     public sealed class OnDatabases : StopTests
     {
         protected override Task<IProviders> ProvidersAsync(int nodes) => DatabaseProviders.StartAsync();

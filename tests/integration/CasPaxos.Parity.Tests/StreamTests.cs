@@ -133,6 +133,22 @@ public abstract class StreamTests(SharedCluster shared, string provider = Hosts.
     [Trait("Category", "Slow")]
     public sealed class DurableOnDatabases(Databases databases) : StreamTests(databases, Hosts.DurableStreams);
 
+    [Collection(nameof(TextJsonNodes))]
+    [Trait("Category", "Slow")]
+    public sealed class WithTextJson(TextJsonNodes nodes) : StreamTests(nodes);
+
+    [Collection(nameof(TextJsonNodes))]
+    [Trait("Category", "Slow")]
+    public sealed class DurableWithTextJson(TextJsonNodes nodes) : StreamTests(nodes, Hosts.DurableStreams);
+
+    [Collection(nameof(BinaryNodes))]
+    [Trait("Category", "Slow")]
+    public sealed class WithBinary(BinaryNodes nodes) : StreamTests(nodes);
+
+    [Collection(nameof(BinaryNodes))]
+    [Trait("Category", "Slow")]
+    public sealed class DurableWithBinary(BinaryNodes nodes) : StreamTests(nodes, Hosts.DurableStreams);
+
     [Collection(nameof(AdoNet))]
     [Trait("Category", "Slow")]
     public sealed class OnAdoNet(AdoNet adoNet) : StreamTests(adoNet);

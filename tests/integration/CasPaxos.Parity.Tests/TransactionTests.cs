@@ -90,6 +90,14 @@ public abstract class TransactionTests(SharedCluster shared)
     [Trait("Category", "Slow")]
     public sealed class OnDatabases(Databases databases) : TransactionTests(databases);
 
+    [Collection(nameof(TextJsonNodes))]
+    [Trait("Category", "Slow")]
+    public sealed class WithTextJson(TextJsonNodes nodes) : TransactionTests(nodes);
+
+    [Collection(nameof(BinaryNodes))]
+    [Trait("Category", "Slow")]
+    public sealed class WithBinary(BinaryNodes nodes) : TransactionTests(nodes);
+
     [Collection(nameof(AdoNet))]
     [Trait("Category", "Slow")]
     public sealed class OnAdoNet(AdoNet adoNet) : TransactionTests(adoNet);

@@ -5,6 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
+using Orleans.Storage;
 
 namespace CasPaxos.Parity.Tests;
 
@@ -23,6 +24,10 @@ internal static class Hosts
 
     /// <summary>The section with the databases of a client whose cluster has no nodes.</summary>
     public const string Membership = "Membership";
+
+    /// <summary>The values of the setting <c>Serializer</c>.</summary>
+    public const string TextJson = "TextJson";
+    public const string Binary = "Binary";
 
     private const string Npgsql = "Npgsql";
 
@@ -48,6 +53,7 @@ internal static class Hosts
                 }
             }
 
+            UseSerializer(silo, settings["Serializer"]);
             silo.ConfigureEndpoints(
                 IPAddress.Loopback, settings.GetValue("SiloPort", 11111), settings.GetValue("GatewayPort", 30000));
             silo.Configure<ReminderOptions>(options => options.MinimumReminderPeriod = TimeSpan.FromSeconds(1));
@@ -98,6 +104,19 @@ internal static class Hosts
             .AddFilter("Microsoft.Hosting.Lifetime", LogLevel.Information);
         Observations.Current.Value?.AddTo(builder);
         return builder;
+    }
+
+    /// <summary>Without a name, the storages keep their default, which is Newtonsoft's JSON.</summary>
+    private static void UseSerializer(ISiloBuilder silo, string? name)
+    {
+        if (name == TextJson)
+        {
+            silo.UseSystemTextJsonGrainStorageSerializer();
+        }
+        else if (name == Binary)
+        {
+            silo.Services.AddSingleton<IGrainStorageSerializer, OrleansGrainStorageSerializer>();
+        }
     }
 
     private static IClientBuilder UseCasPaxos(IClientBuilder client, ConfigurationManager settings) =>

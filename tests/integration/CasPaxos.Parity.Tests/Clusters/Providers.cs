@@ -15,7 +15,7 @@ public interface IProviders : IAsyncDisposable
 }
 
 /// <summary>The first silos are nodes. Further silos have no slot.</summary>
-internal sealed class NodeProviders(int count) : IProviders
+internal sealed class NodeProviders(int count, string? serializer = null) : IProviders
 {
     public const string Secret = "a secret of silos that are only tests";
 
@@ -40,6 +40,7 @@ internal sealed class NodeProviders(int count) : IProviders
         $"{Section}ClusterSecrets:0={Secret}",
         $"{Section}AllowSharedServer=true",
         $"{Section}AllowAnyFileSystem=true",
+        $"--Serializer={serializer}",
     ];
 
     public string[] SettingsOf(int silo) => silo >= count

@@ -29,12 +29,25 @@ public sealed class Nodes() : SharedCluster(() => Task.FromResult<IProviders>(ne
     protected override Task CheckAtEndAsync(Cluster cluster) => StoredKeys.RequireKnownAsync(cluster);
 }
 
+public sealed class TextJsonNodes()
+    : SharedCluster(() => Task.FromResult<IProviders>(new NodeProviders(3, Hosts.TextJson)));
+
+public sealed class BinaryNodes()
+    : SharedCluster(() => Task.FromResult<IProviders>(new NodeProviders(3, Hosts.Binary)));
+
 public sealed class Databases() : SharedCluster(DatabaseProviders.StartAsync);
 
 public sealed class AdoNet() : SharedCluster(AdoNetProviders.StartAsync);
 
 [CollectionDefinition(nameof(Nodes))]
 public sealed class NodesCollection : ICollectionFixture<Nodes>;
+
+/// <summary>The clusters with other serializers run alone, so that this process has few silos at a time.</summary>
+[CollectionDefinition(nameof(TextJsonNodes), DisableParallelization = true)]
+public sealed class TextJsonNodesCollection : ICollectionFixture<TextJsonNodes>;
+
+[CollectionDefinition(nameof(BinaryNodes), DisableParallelization = true)]
+public sealed class BinaryNodesCollection : ICollectionFixture<BinaryNodes>;
 
 /// <summary>Runs alone, because seven silos in this process would starve those of the other tests.</summary>
 [CollectionDefinition(nameof(Teams), DisableParallelization = true)]
