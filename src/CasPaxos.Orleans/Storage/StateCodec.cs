@@ -265,7 +265,7 @@ internal sealed partial class StateCodec : IStateChain
     {
         var (state, carried) = Usual is DefaultJson json
             ? json.Read<T>(record.Payload, isWritten: owner is not null)
-            : (Usual.Deserialize<T>(record.Payload), null);
+            : (SubscriptionJson.Deserialize<T>(Usual, record.Payload), null);
         Forget(owner);
         if (carried is not null)
         {
