@@ -60,7 +60,14 @@ internal sealed class JsonPayload(JsonDocument document) : IDisposable
             head = JsonHead.Of(value);
         }
 
-        return head.Original is { } original ? Find(original) ?? value : value;
+        // Each step shortens the id.
+        while (head.Original is { } original && Find(original) is { } first)
+        {
+            value = first;
+            head = JsonHead.Of(value);
+        }
+
+        return value;
     }
 
     /// <summary>Returns the object that has an id; null if there is none.</summary>

@@ -105,7 +105,10 @@ internal sealed class CarriedMembers
     private sealed class Merge(
         CarriedMembers carried, JsonPayload written, ObjectIds ids, Dictionary<int, UnknownMember[]> unknown)
     {
-        private readonly HashSet<string> _defined = [];
+        /// <summary>By id: the id to refer to, and whether its definition is in a carried member.</summary>
+        private readonly Dictionary<string, (string Id, bool IsCarried)> _defined = [];
+
+        private bool _isInCarried;
 
         public ArrayBufferWriter<byte> Output { get; } = new();
 
@@ -144,29 +147,38 @@ internal sealed class CarriedMembers
             {
                 WriteShared(edited, isStored: false);
             }
-            else if (NumberOf(id) is not null && !_defined.Add(id!))
+            else if (id is null || NumberOf(id) is null || _defined.TryAdd(id, (id, _isInCarried)))
             {
-                Output.Write(Encoding.UTF8.GetBytes($$"""{"$ref":"{{id}}"}"""));
+                WriteObject(value, isStored, newId: null);
+            }
+            else if (_isInCarried || !_defined[id].IsCarried)
+            {
+                Output.Write(Encoding.UTF8.GetBytes($$"""{"$ref":"{{_defined[id].Id}}"}"""));
             }
             else
             {
-                WriteObject(value, isStored);
+                // Orleans' own read skips the carried member, and could not follow a reference into it.
+                _defined[id] = ($"{ids.Add(value: null, isSkipped: false)}={id}", false);
+                WriteObject(value, isStored, _defined[id].Id);
             }
         }
 
-        private void WriteObject(JsonElement value, bool isStored)
+        private void WriteObject(JsonElement value, bool isStored, string? newId)
         {
-            Output.Write("{"u8);
-            foreach (var property in value.EnumerateObject())
+            Output.Write(newId is null ? "{"u8 : Encoding.UTF8.GetBytes($"{{\"$id\":\"{newId}\""));
+            foreach (var property in value.EnumerateObject().Skip(newId is null ? 0 : 1))
             {
                 WriteProperty(property, isStored);
             }
 
+            var wasInCarried = _isInCarried;
+            _isInCarried = true;
             foreach (var member in isStored ? [] : unknown.GetValueOrDefault(written.PositionOf(value)) ?? [])
             {
                 WriteProperty(((UnknownProperty)member).Property, isStored: true);
             }
 
+            _isInCarried = wasInCarried;
             Output.Write("}"u8);
         }
 

@@ -62,6 +62,9 @@ internal sealed class JsonMember(JsonProperty property, JsonPlace place)
     /// <summary>True if all new objects refer to the same initial object, which a read must leave alone.</summary>
     public bool IsShared { get; set; }
 
+    /// <summary>True if its initial object refers to such an object.</summary>
+    public bool HasSharedPart { get; set; }
+
     /// <summary>True if the getter may return an object that only a field which is not stored refers to.</summary>
     public bool MayShowField { get; set; }
 
@@ -103,8 +106,11 @@ internal sealed class JsonMember(JsonProperty property, JsonPlace place)
         : !FollowsParameters && !property.Writable && !CanFill(IsComputed ? value : Initial);
 
     /// <summary>True if a read fills the object that the constructor has made, which others may refer to.</summary>
-    public bool IsReused => !IsShared && property.ObjectCreationHandling != ObjectCreationHandling.Replace
-        && (IsComputed ? MayShowField : Initial is not null && (!FollowsParameters || Initial is IEnumerable));
+    public bool IsReused => !IsShared && !HasSharedPart
+        && property.ObjectCreationHandling != ObjectCreationHandling.Replace
+        && (IsComputed ? MayShowField
+            : FollowsParameters ? Initial is IEnumerable || (!property.Writable && place.Shape is CollectionShape)
+            : Initial is not null);
 
     public bool CanFill(object? value) => value is not (null or ValueType) && place.Shapes.Of(value.GetType()) switch
     {

@@ -1,3 +1,4 @@
+using System.Reflection;
 using Newtonsoft.Json.Serialization;
 
 namespace CasPaxos.Orleans.Storage;
@@ -19,6 +20,15 @@ internal sealed class ObjectShape : JsonShape
             _exact.TryAdd(member.EmptyName, index);
             _anyCase.TryAdd(member.Name, index);
         }
+
+        // A class without the getter has stored the field under its own name.
+        foreach (var (index, member) in members.Index())
+        {
+            if (member is { Field: { } field, Set: not null })
+            {
+                _anyCase.TryAdd(field.Name, index);
+            }
+        }
     }
 
     public JsonObjectContract Contract { get; }
@@ -28,6 +38,9 @@ internal sealed class ObjectShape : JsonShape
 
     /// <summary>The constructor that a read calls; null if Orleans finds none.</summary>
     public ObjectConstructor<object>? Creator { get; init; }
+
+    /// <summary>The fields that no member restores, such as caches.</summary>
+    public FieldInfo[] UnstoredFields { get; init; } = [];
 
     public bool HasParameters { get; init; }
 

@@ -25,6 +25,7 @@ internal sealed partial class StateReader
             if (stored[index].ValueKind == JsonValueKind.Undefined)
             {
                 ReadAbsent(target, member, shape);
+                ReadFromGetter(target, member, shape, stored, others);
             }
             else if (!isConstructed || member.Parameter is null)
             {
@@ -58,7 +59,10 @@ internal sealed partial class StateReader
                 && JsonMarshal.GetRawUtf8PropertyName(property).SequenceEqual(shape.Members[next].Utf8Name);
             if ((isNext ? next : shape.IndexOf(ScalarText.NameOf(property))) is >= 0 and var index)
             {
-                stored[index] = property.Value;
+                // The name of the field wins. Only an older class writes it, and carries the other one along.
+                var isOutdated = stored[index].ValueKind != JsonValueKind.Undefined
+                    && property.NameEquals(shape.Members[index].Utf8Name);
+                stored[index] = isOutdated ? stored[index] : property.Value;
                 next = index + 1;
             }
             else
@@ -115,6 +119,32 @@ internal sealed partial class StateReader
         }
     }
 
+    /// <summary>A private field has the name of its getter while that returns it as it is, and else its own.</summary>
+    private void ReadFromGetter(
+        object target,
+        JsonMember member,
+        ObjectShape shape,
+        JsonElement[] stored,
+        List<System.Text.Json.JsonProperty>? others)
+    {
+        if (!member.IsHidden || member.Parameter is not null)
+        {
+            return;
+        }
+
+        var view = Array.FindIndex(shape.Members, one => one.IsComputed
+            && GeneratedMembers.AreAlike(one.Name, member.Name)
+            && one.Place.Shape is CollectionShape shown && member.Place.Shape is CollectionShape own
+            && shown.Item.Declared == own.Item.Declared && shown.Keys?.Place.Declared == own.Keys?.Place.Declared);
+        var json = view >= 0 ? stored[view]
+            : others?.Find(one => GeneratedMembers.AreAlike(ScalarText.NameOf(one), member.Name)).Value ?? default;
+        if (json.ValueKind != JsonValueKind.Undefined)
+        {
+            var place = view >= 0 ? member.Place with { Names = TypeNameHandling.None } : member.Place;
+            ReadMember(target, member, json, place, scalars: null);
+        }
+    }
+
     private object Create(
         JsonHead head, ObjectShape shape, JsonPlace place, JsonElement[] stored, List<(JsonMember, object?)>? scalars)
     {
@@ -144,7 +174,11 @@ internal sealed partial class StateReader
             _path.RemoveAt(_path.Count - 1);
         }
 
-        return shape.Creator!(arguments);
+        // A constructor that refuses an argument which is never stored has never been able to make this object.
+        _wasNeverReadable = Array.Exists(shape.Members, static one => one is { Parameter: not null, Get: null });
+        var created = shape.Creator!(arguments);
+        _wasNeverReadable = false;
+        return created;
     }
 
     private void ReadMember(
@@ -152,7 +186,9 @@ internal sealed partial class StateReader
     {
         var existing = member.IsReused && (place.Converter is not null
             || json.ValueKind is JsonValueKind.Object or JsonValueKind.Array) ? TryGet(target, member) : null;
-        existing = member.CanFill(existing) ? existing : null;
+        existing = member.CanFill(existing) && (!member.IsComputed || IsBehindField(target, existing!))
+            ? existing
+            : null;
 
         // Null is no number, so the member was nullable when it was stored.
         var isNull = json.ValueKind == JsonValueKind.Null;
@@ -169,7 +205,7 @@ internal sealed partial class StateReader
         {
             value = isNull ? ReadEmpty(json, member) : Read(json, place, member, existing);
         }
-        catch (JsonSerializationException) when (_wasNeverReadable
+        catch (Exception) when (_wasNeverReadable
             && member is { IsHidden: false, FollowsParameters: false, Property.Writable: false })
         {
             // Orleans has stored it in a member that it skips, so the application has always started without it.
@@ -179,7 +215,10 @@ internal sealed partial class StateReader
         }
 
         scalars?.Add((member, value));
-        if (existing is null || !ReferenceEquals(value, existing))
+
+        // A getter may return a new collection each time.
+        if (existing is null || !ReferenceEquals(value, existing)
+            || (member.HasCode && !ReferenceEquals(TryGet(target, member), existing)))
         {
             Assign(target, member, value);
         }
@@ -187,12 +226,19 @@ internal sealed partial class StateReader
         member.Property.SetIsSpecified?.Invoke(target, true);
     }
 
+    /// <summary>True if a getter has returned an object that only a field which is not stored leads to.</summary>
+    private bool IsBehindField(object target, object value) =>
+        ((ObjectShape)shapes.Of(target.GetType())).UnstoredFields
+        .Select(field => field.GetValue(target)).OfType<object>()
+        .SelectMany(held => StateLayout.Of(held.GetType()).Fields.Select(field => field.GetValue(held)).Append(held))
+        .Contains(value, ReferenceEqualityComparer.Instance);
+
     private void Assign(object target, JsonMember member, object? value)
     {
         // Orleans never passes a default, so a setter with code need not expect one.
         if (member.HasCode && member.IsDefault(value))
         {
-            if (member.Field is { } field)
+            if (member.Field is { } field && field.FieldType == member.Place.Declared)
             {
                 field.SetValue(target, value);
                 return;
@@ -206,7 +252,7 @@ internal sealed partial class StateReader
 
         // The application may compare a static object, such as a status, by its identity.
         var isInitial = member.IsShared && value is not null && shapes.Of(value.GetType()) is ObjectShape
-            && StoredValues.FindDifference(shapes, member.Initial!, value) is null;
+            && StateGraph.FindDifference(member.Initial!, value) is null;
         member.Set?.Invoke(target, isInitial ? member.Initial : value);
     }
 

@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Reflection;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Serialization;
@@ -53,6 +54,10 @@ internal sealed class StoredMembers
         }
     }
 
+    private static bool SharesPart(object one, object other) => StateGraph.ObjectsOf(one)
+        .Intersect(StateGraph.ObjectsOf(other), ReferenceEqualityComparer.Instance)
+        .Any(static part => part is IEnumerable || IsOfApplication(part!.GetType()));
+
     private ObjectShape? Describe()
     {
         _members.AddRange(_contract.Properties.Where(static one => !one.Ignored).Select(one => Describe(
@@ -65,15 +70,17 @@ internal sealed class StoredMembers
         }
 
         AddParameters();
-        var unstored = LevelsOf(_type).SelectMany(static level => level.GetFields(Declared)).Any(one => !IsStored(one));
-        if (unstored && StateLayout.IsLibrary(_type))
+        KeepOneSetterForEachField();
+        FieldInfo[] unstored =
+            [.. LevelsOf(_type).SelectMany(static level => level.GetFields(Declared)).Where(one => !IsStored(one))];
+        if (unstored is not [] && StateLayout.IsLibrary(_type))
         {
             return null;
         }
 
         var creator = ChooseCreator();
         FindInitialValues(creator);
-        _members.ForEach(member => member.MayShowField = unstored);
+        _members.ForEach(member => member.MayShowField = unstored is not []);
         var hasCode = _members.Exists(static one => (one.HasCode && !one.IsComputed) || one.Name.StartsWith('$'))
             || (_constructor is not null && !MethodCode.OnlyStoresArguments(_constructor));
 
@@ -82,6 +89,7 @@ internal sealed class StoredMembers
         return new(_contract, [.. ordered], _shapes)
         {
             Creator = creator,
+            UnstoredFields = unstored,
             HasParameters = _constructor is not null,
             HasDoubt = hasCode && IsOfApplication(_type),
         };
@@ -95,10 +103,15 @@ internal sealed class StoredMembers
         var usesSetter = property.Writable && !isHidden;
         var usesField = !usesSetter && isOwn && field is { IsStatic: false } && (HoldsData(field) || HasId(info));
         property.NullValueHandling ??= _contract.ItemNullValueHandling;
-        return new(property, PlaceOf(property))
+
+        // The getter may have a wider type than the field.
+        var declared = usesField ? field!.FieldType : property.PropertyType!;
+        return new(property, PlaceOf(property) with { Declared = declared })
         {
             Label = $"{MemberLoss.NameOf(_type)}.{NameOf(info)}",
-            Get = property.Readable || isHidden ? property.ValueProvider!.GetValue : null,
+            Get = !property.Readable && !isHidden ? null
+                : usesField ? field!.GetValue
+                : property.ValueProvider!.GetValue,
             Set = usesSetter ? property.ValueProvider!.SetValue
                 : usesField ? field!.SetValue
                 : isOwn && accessors?.SetMethod is not null ? accessors.SetValue
@@ -122,6 +135,22 @@ internal sealed class StoredMembers
 
     private bool IsStored(FieldInfo field) =>
         _members.Exists(one => !one.IsComputed && one.Field?.HasSameMetadataDefinitionAs(field) == true);
+
+    /// <summary>A second getter of a field is computed. An older class may carry an outdated value of it.</summary>
+    private void KeepOneSetterForEachField()
+    {
+        foreach (var twins in _members.Where(static one => one is { Field: not null, Set: not null })
+            .GroupBy(static one => one.Field!.FieldHandle))
+        {
+            var ordered = twins.OrderBy(static one => one.Property.Writable || one.Parameter is not null ? 0
+                : AreAlike(one.Name, NameOf(one.Field!)) ? 1
+                : 2);
+            foreach (var member in ordered.Skip(1).Where(static one => !one.Property.Writable))
+            {
+                member.Set = null;
+            }
+        }
+    }
 
     private void AddHiddenMembers()
     {
@@ -210,8 +239,11 @@ internal sealed class StoredMembers
         foreach (var member in _members.Where(static member => member.Get is not null))
         {
             member.Initial = TryGet(() => member.Get!(one));
+            var twin = TryGet(() => member.Get!(other));
             member.IsShared = member.Initial is not (null or ValueType or string)
-                && ReferenceEquals(member.Initial, TryGet(() => member.Get!(other)));
+                && ReferenceEquals(member.Initial, twin);
+            member.HasSharedPart = !member.IsComputed && member.Initial is not (null or IEnumerable)
+                && twin is not null && TryGet(() => SharesPart(member.Initial, twin)) is true;
 
             // Such a member can never refer to another object, and a copy would not be the shared one.
             if (isAlwaysInitial && member is { IsShared: true, Property.Writable: false, Field.IsInitOnly: true })

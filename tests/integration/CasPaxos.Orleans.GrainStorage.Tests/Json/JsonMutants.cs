@@ -17,7 +17,7 @@ public sealed class JsonMutants
         new(
             "json-fills-static-objects",
             "A read fills an initial object that all states share (rule J1).",
-            new Patch("JsonMember.cs", "IsReused => !IsShared &&", "IsReused =>")),
+            new Patch("JsonMember.cs", "IsReused => !IsShared && !HasSharedPart", "IsReused => true")),
         new(
             "json-trusts-constructors",
             "A state is not read back although its constructor checks its arguments (rule J1).",

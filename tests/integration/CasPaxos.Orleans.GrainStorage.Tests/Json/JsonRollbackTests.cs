@@ -19,6 +19,20 @@ public sealed class JsonRollbackTests
         Assert.Contains("\"Sms\":2", text);
     }
 
+    [Fact]
+    public void Orleans_finds_an_object_that_an_earlier_carried_member_has_too()
+    {
+        var build = new JsonBuild();
+        var home = new Address { Floor = 1 };
+        var older = build.Read<(PlainCustomer, Address)>(build.Write((new NotedCustomer { Early = home }, home)));
+
+        var record = build.Rewrite(older);
+
+        Assert.Equal(1, JsonBuild.Orleans.Deserialize<(PlainCustomer, Address)>(new(record.Payload)).Item2?.Floor);
+        var (customer, address) = build.Read<(NotedCustomer, Address)>(record);
+        Assert.Same(customer.Early, address);
+    }
+
     internal static void CheckAll(JsonBuild build)
     {
         var newer = new NotedCustomer { Early = new() { City = "a" }, Known = new() { City = "b" }, Credit = 1.10m };
