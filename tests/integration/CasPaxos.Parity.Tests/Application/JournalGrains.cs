@@ -1,6 +1,7 @@
 #pragma warning disable ORLEANSEXP005 // Orleans marks its journaling as experimental.
 
 using System.Collections.Concurrent;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.DurableJobs;
@@ -53,19 +54,23 @@ public interface IDiaryGrain : IResident, IGrainWithStringKey
     Task ClearAsync();
 }
 
+/// <summary>System.Text.Json stores the class of an event only if its base names it.</summary>
+[GenerateSerializer, JsonDerivedType(typeof(Wrote), nameof(Wrote))]
+public abstract record DiaryEvent;
+
 [GenerateSerializer]
-public sealed record Wrote([property: Id(0)] string Line);
+public sealed record Wrote([property: Id(0)] string Line) : DiaryEvent;
 
 [GenerateSerializer]
 public sealed class Diary
 {
-    [Id(0)]
+    [Id(0), JsonObjectCreationHandling(JsonObjectCreationHandling.Populate)]
     public List<string> Lines { get; } = [];
 
     public void Apply(Wrote wrote) => Lines.Add(wrote.Line.Length > 0 ? wrote.Line : throw new FormatException());
 }
 
-public sealed class DiaryGrain : JournaledGrain<Diary>, IDiaryGrain
+public sealed class DiaryGrain : JournaledGrain<Diary, DiaryEvent>, IDiaryGrain
 {
     private readonly Guid _activation = Guid.NewGuid();
 
