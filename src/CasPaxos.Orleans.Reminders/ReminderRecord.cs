@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
@@ -58,7 +59,7 @@ internal sealed record ReminderRecord(
         GrainId = Grain.AsSpan().Count('/') > 1 && ReminderKeys.TryParse(key.Text, () => Grain, out var parsed)
             && $"{parsed.Grain}" == Grain
                 ? parsed.Grain
-                : GrainId.Parse(Grain),
+                : GrainId.Parse(Grain, CultureInfo.InvariantCulture),
         ReminderName = Name,
         StartAt = StartAt,
         Period = Period,

@@ -32,7 +32,7 @@ public sealed class JsonRegisterSerializer<T>(JsonSerializerOptions? options = n
 
         if (_compares && TryRead(bytes, out var read))
         {
-            JsonComparison.RequireSame(_options.GetTypeInfo(typeof(T)), value, read);
+            JsonComparison.RequireSame(_options.GetTypeInfo<T>(), value, read);
         }
 
         return bytes;

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using CasPaxos.Logs;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Logs.Rules;
@@ -223,6 +224,16 @@ internal sealed class EventLog<TView, TEvent>(
             reports.CheckAlways(raised.GetType());
             throw new InvalidDataException(
                 ReadBackCheck.ExplainUnreadable(raised.GetType(), EventRecords.PayloadOf(record), failure));
+        }
+
+        // System.Text.Json reads an object as untyped JSON, and a derived class as its base class.
+        var read = copy?.GetType();
+        if (read != raised.GetType() && (read is null || copy is JsonElement || read.IsInstanceOfType(raised)))
+        {
+            reports.CheckAlways(raised.GetType());
+            throw new InvalidDataException(
+                $"The application's serializer would read it as {read?.Name ?? "null"}. Let it store the class of " +
+                "each event, for example with [JsonDerivedType] on a base class of the events.");
         }
 
         try

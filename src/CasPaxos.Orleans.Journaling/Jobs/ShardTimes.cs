@@ -1,6 +1,5 @@
 using System.Globalization;
 using Microsoft.Extensions.Options;
-using Orleans.DurableJobs;
 using Orleans.Journaling;
 using static CasPaxos.Orleans.OrleansInternals.Jobs;
 

@@ -4,7 +4,6 @@ using System.Runtime.ExceptionServices;
 using CasPaxos.Docs.Tests.References;
 using CasPaxos.Logs;
 using CasPaxos.Orleans;
-using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Serialization;

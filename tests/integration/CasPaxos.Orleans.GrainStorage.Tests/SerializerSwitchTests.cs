@@ -97,23 +97,8 @@ public sealed class SerializerSwitchTests(SharedDatabases databases)
 }
 
 [GenerateSerializer]
-public sealed class Secretive
+public sealed class NotForJson
 {
-    [Id(0)]
-    private readonly string? _secret;
-
-    public Secretive()
-    {
-    }
-
-    public Secretive(string secret) => _secret = secret;
-
-    public string? Tell() => _secret;
-
-    [GenerateSerializer]
-    internal sealed class NotForJson
-    {
-        [Id(0), Newtonsoft.Json.JsonIgnore]
-        public string? Note { get; set; }
-    }
+    [Id(0), Newtonsoft.Json.JsonIgnore]
+    public string? Note { get; set; }
 }

@@ -22,7 +22,7 @@ public sealed class SuccessorConnectionTests
         var pending = Call("GetConnection", dead);
         var opening = (Task)pending.GetType().GetMethod(nameof(ValueTask.AsTask))!.Invoke(pending, [])!;
         await opening;
-        var connection = Calls.Read(opening, nameof(Task<>.Result))!;
+        var connection = Calls.Read(opening, "Result")!;
 
         // Without the watch, the test shows that Orleans still has this fault.
         if (isWatched)

@@ -99,6 +99,7 @@ public sealed class ExcusedHoldTests
         Enumerable.Range(0, 200).ToList().ForEach(_ => events.Encode("good"));
 
         Assert.Throws<InvalidDataException>(() => events.Encode("bad"));
+        Assert.Throws<InvalidDataException>(() => events.Encode("gone"));
         return Task.CompletedTask;
     });
 

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Reflection;
 using CasPaxos.Registers;
-using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Serialization;
 using Orleans.Storage;

@@ -111,7 +111,7 @@ public sealed class JsonGetterTests
         public Rights Inner { get; set; } = new() { Roles = Guests };
     }
 
-    private sealed class NotedCounter()
+    public sealed class NotedCounter()
     {
         [Id(0)]
         private readonly int _count;

@@ -64,11 +64,11 @@ internal sealed class ForgetfulSerializer : TextSerializer
     protected override List<string> ReadState(string text) => [];
 }
 
-/// <summary>Writes the event "bad", but cannot read it.</summary>
+/// <summary>Writes any event, but fails to read "bad", and reads "gone" as null.</summary>
 internal sealed class PickySerializer : IGrainStorageSerializer
 {
     public BinaryData Serialize<T>(T? input) => new($"{input}");
 
     public T Deserialize<T>(BinaryData input) =>
-        $"{input}" is not "bad" and var text ? (T)(object)text : throw new FormatException();
+        $"{input}" is not "bad" and var text ? (T)(object)(text is "gone" ? null! : text) : throw new FormatException();
 }
