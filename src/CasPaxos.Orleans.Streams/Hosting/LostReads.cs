@@ -30,7 +30,7 @@ internal sealed class LostReads
         _patience[key] = 2 * taken > PatienceMin ? 2 * taken : PatienceMin;
         if (!call.IsCompleted)
         {
-            ReturnNoticesAsync(call, context).Ignore();
+            ReturnNoticesAsync(call, context).Ignore(); // It finishes this call, in the caller's context.
             throw new TimeoutException(Invariant($"The queue has not answered within {patience.TotalSeconds:0} s."));
         }
 

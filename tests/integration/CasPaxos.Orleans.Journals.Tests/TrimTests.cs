@@ -147,7 +147,7 @@ public sealed class TrimTests(JournalSilos silos)
     [Theory]
     [InlineData("other serializer", "written by the serializer Orleans.Storage.JsonGrainStorageSerializer")]
     [InlineData("no snapshots", "SnapshotEvents is 0")]
-    [InlineData("type", "Path 'Numbers'")]
+    [InlineData("type", "Tally.Numbers cannot be read")]
     [InlineData("format", "It has format 3")]
     public async Task An_unusable_snapshot_fails_the_activation_with_its_cause_and_nothing_changes(
         string change, string cause)

@@ -171,7 +171,8 @@ internal sealed record JsonSite(JsonContract Contract, JsonSite? Outer, string S
             IsComputed || member is { IsComputed: true });
     }
 
-    private static bool MayBeMember(string name) => name.Length is > 0 and <= NameLengthMax && !char.IsDigit(name[0])
+    /// <summary>False for a name that is rather a key of a dictionary, and so must not be logged.</summary>
+    public static bool MayBeMember(string name) => name.Length is > 0 and <= NameLengthMax && !char.IsDigit(name[0])
         && name.All(static one => char.IsLetterOrDigit(one) || one is '_' or '$' or '<' or '>');
 
     /// <summary>All levels of a tree share one path, so the number of paths does not grow with the data.</summary>

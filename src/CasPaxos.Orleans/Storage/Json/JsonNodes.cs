@@ -78,7 +78,8 @@ internal sealed class JsonNodes(JsonShapes shapes, JsonPayload payload, IReadOnl
             }
             else if (objects is not null && shape.IsUnknown(name))
             {
-                unknown.Add(new UnknownProperty(property, MemberProblem.Dropped(MemberLoss.NameOf(shape.Type), name)));
+                var shown = JsonSite.MayBeMember(name) ? name : "[]";
+                unknown.Add(new UnknownProperty(property, MemberProblem.Dropped(MemberLoss.NameOf(shape.Type), shown)));
             }
         }
 

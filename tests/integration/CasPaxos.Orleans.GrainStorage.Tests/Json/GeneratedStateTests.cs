@@ -64,9 +64,9 @@ public sealed class GeneratedStateTests
     {
         Assert.Superset(ValuesOf(written).Intersect(ValuesOf(byOrleans)).ToHashSet(), ValuesOf(ours));
 
-        // Orleans stores no comparer, so our read takes that of the initializer.
+        // Orleans stores neither the comparer of a collection, nor the type of a boxed number.
         static HashSet<string> ValuesOf(object? state) =>
-            [.. Leaves.Of(state).Select(one => $"{one.Key} {one.Value.Split(" items")[0]}")];
+            [.. Leaves.Of(state).Select(one => $"{one.Key} {one.Value.Split(" items")[0]}".Replace("UInt32", "Int64"))];
     }
 
     private async Task CheckAsync<TNew, TOld>(IGrainStorage storage, IGrainStorageSerializer orleans)

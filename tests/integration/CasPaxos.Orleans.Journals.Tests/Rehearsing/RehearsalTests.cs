@@ -16,11 +16,8 @@ public sealed class RehearsalTests(RehearsedCluster cluster) : IClassFixture<Reh
         "ApplyFails Counted 1 purse/negative",
         "ApplyFails Counted 1 tariff/zero",
         "Changed Single 1 box`1[[float]]/exact",
-        "Dropped Basket.Fax 1 upgraded/fax",
-        "Dropped Basket.Fax 5 basket/a basket/b basket/c",
         "Dropped Counted.Fee 1 purse/long",
         "Dropped Purse.Points 1 purse/points",
-        "Dropped TransactionalStateRecord<Basket>.CommittedState.Fax 1 trade/fax",
         "NotChecked Purse 1 keyed/good",
         "NotChecked basket 1 basket/a",
         "Refused Basket 1 basket/newer",
@@ -31,9 +28,13 @@ public sealed class RehearsalTests(RehearsedCluster cluster) : IClassFixture<Reh
         "Refused Purse.Sum 1 purse/sum",
         "Unclaimed basket.former 1 basket/a",
         "Unclaimed renamed 1 renamed/a",
+        "UnknownMember Basket.Fax 1 upgraded/fax",
+        "UnknownMember Basket.Fax 5 basket/a basket/b basket/c",
         "UnknownMember Basket.Points 1 packed/wider",
+        "UnknownMember TransactionalStateRecord<Basket>.CommittedState.Fax 1 trade/fax",
         "UnreadableEvent Refunded 1 purse/history",
         "WriteRefused Basket.Coupon 1 packed/json",
+        "WriteRefused Basket.Fax 1 upgraded/fax",
     ];
 
     [Theory]
@@ -150,7 +151,7 @@ public sealed class RehearsalTests(RehearsedCluster cluster) : IClassFixture<Reh
         var accepted = report["findings"]!.AsArray().Where(one => (bool)one!["isAccepted"]!);
         Assert.Equal(9, code);
         Assert.Equal(
-            ["Dropped Basket.Fax false"],
+            ["UnknownMember Basket.Fax false"],
             accepted.Select(one => $"{one!["kind"]} {one["name"]} {one["isProblem"]}").Distinct());
         Assert.Contains("Basket.Count", $"{Assert.Single(report["warnings"]!.AsArray())}");
     }
