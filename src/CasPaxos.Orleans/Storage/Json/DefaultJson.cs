@@ -22,8 +22,9 @@ internal sealed class DefaultJson : IGrainStorageSerializer
 {
     private const string Remedy =
         "Let its setter and the constructor keep the value, and give a collection's comparer in the member's " +
-        "initializer. Store a class of .NET as a string, a List or a Dictionary, or give the member a " +
-        "[JsonConverter]. If it is a cache, mark it with [JsonIgnore].";
+        "initializer. Make a collection a member instead of a base class. Store any other class of .NET as a " +
+        "string, an array or a Dictionary with keys of one type, or give the member a [JsonConverter]. If it is a " +
+        "cache, mark it with [JsonIgnore].";
 
     private static readonly ConditionalWeakTable<IGrainStorageSerializer, IGrainStorageSerializer> Chosen = [];
 

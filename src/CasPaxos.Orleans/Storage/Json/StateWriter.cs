@@ -246,6 +246,11 @@ internal sealed partial class StateWriter(JsonShapes shapes, ObjectIds ids)
 
     private void WriteForeign(object value, JsonShape shape, JsonPlace place)
     {
+        if (value is GrainReference && place.Converter is null)
+        {
+            throw Refusal("Orleans cannot read a grain reference there. Declare it as IGrain, or as its interface.");
+        }
+
         var isOfOrleans = _at.Member?.OmitsDefault == true && StateLayout.IsOfOrleans(shape.Type);
         HasDoubt |= _at.Depth > DepthMax - ConvertedDepth || !(isOfOrleans || JsonShapes.IsTrusted(place.Converter));
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Reflection;
+using System.Text.RegularExpressions;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Serialization;
@@ -62,11 +63,15 @@ public sealed class GeneratedStateTests
     /// <summary>Each value that Orleans gets right is right for us too.</summary>
     private static void AssertNoWorse(object written, object? byOrleans, object? ours)
     {
-        Assert.Superset(ValuesOf(written).Intersect(ValuesOf(byOrleans)).ToHashSet(), ValuesOf(ours));
+        var wrong = ValuesOf(written).Intersect(ValuesOf(byOrleans)).Except(ValuesOf(ours)).ToList();
+        Assert.True(wrong is [], $"Only Orleans has {string.Join(", ", wrong)}.");
 
-        // Orleans stores neither the comparer of a collection, nor the type of a boxed number.
+        // Orleans stores no comparer, no type of a boxed number, and no scale of 0.
         static HashSet<string> ValuesOf(object? state) =>
-            [.. Leaves.Of(state).Select(one => $"{one.Key} {one.Value.Split(" items")[0]}".Replace("UInt32", "Int64"))];
+        [
+            .. Leaves.Of(state).Select(
+                one => Regex.Replace($"{one.Key} {one.Value}", @" items.*|UInt32|Int64|\.0$", "")),
+        ];
     }
 
     private async Task CheckAsync<TNew, TOld>(IGrainStorage storage, IGrainStorageSerializer orleans)

@@ -236,6 +236,7 @@ public sealed class JsonStateTests
         Refused(family, "another value");
         Refused<object>(new Unlisted { Text = Secret }, "Box<Object>.Value", "[GenerateSerializer]");
         Refused<object>(new DateOnly(2020, 1, 2), "Declare the member");
+        Refused<object>(Grain, "IGrain");
         Refused(new TwoWays(Secret), "TwoWays", "[JsonConstructor]");
         Refused(new Positive(1) with { Number = -1 }, "ArgumentOutOfRangeException");
         Refused(new Dictionary<GrainId, string> { [Storages.NewGrain()] = Secret }, "GrainId", "TypeConverter");
