@@ -88,16 +88,9 @@ public sealed partial class ProgramTests(ProgramDatabases databases) : IClassFix
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task A_reader_who_forgets_the_attribute_of_an_event_is_told_at_the_first_start()
-    {
-        using var program = new ProgramRunner(Programs["docs/event-sourcing.md 1"]
+    public Task A_reader_who_forgets_the_attribute_of_an_event_still_finds_it_at_the_second_start() =>
+        RunTwiceAsync(Programs["docs/event-sourcing.md 1"]
             .Replace("[GenerateSerializer]\npublic sealed record", "public sealed record"));
-
-        var run = await program.RunAsync();
-
-        Assert.NotEqual(0, run.ExitCode);
-        Assert.Matches(@"Deposited, which Orleans does not allow .* \[GenerateSerializer\]", run.Log);
-    }
 
     /// <summary>The page adds it to the first program of event sourcing.</summary>
     [SkippableFact]

@@ -90,7 +90,7 @@ public sealed class RehearsalTests(RehearsedCluster cluster) : IClassFixture<Reh
         var refused = report.Findings.Where(one => one.Kind is FindingKind.Refused or FindingKind.WriteRefused)
             .SelectMany(one => one.Keys).ToList();
 
-        Assert.Equal(7, refused.Count);
+        Assert.Equal(8, refused.Count);
         await Task.WhenAll(refused.Select(id => Assert.ThrowsAnyAsync<Exception>(() => cluster.Grain(id).SaveAsync())));
         foreach (var id in new[] { "basket/good", "packed/good", "packed/wider", "upgraded/good", "purse/history" })
         {

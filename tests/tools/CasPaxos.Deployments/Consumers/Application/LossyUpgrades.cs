@@ -37,6 +37,9 @@ public sealed class FieldV2 : Subject
 #endif
     private decimal _euros;
 
+    /// <summary>Orleans' generator refuses a class in which no member has an id.</summary>
+    [Id(1)] public string Currency { get; set; } = "EUR";
+
     public FieldV2 With(long cents)
     {
         _euros = cents / 100m;
