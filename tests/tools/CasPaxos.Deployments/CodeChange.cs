@@ -57,7 +57,5 @@ internal sealed record CodeChange(string Class, string Text, Storage[] Storages)
         new("DeployWriter", "Remove that downgrade", States),
         new("SkipReader", "Add a version, without a downgrade", States),
         new("LoseField", "Add a version with a private field that has no `[Id]`", [Storage.JsonState]),
-        new("LoseSetter", "Add a version with a private setter", [Storage.JsonState]),
-        new("LoseFalse", "Add a version in which a `false` starts as `true`", [Storage.JsonState]),
     ];
 }

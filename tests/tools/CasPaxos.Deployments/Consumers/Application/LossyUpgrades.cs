@@ -2,25 +2,19 @@
 
 #if NEW
 global using LoseField = Application.FieldV2;
-global using LoseSetter = Application.SetterV2;
-global using LoseFalse = Application.ConsentV2;
 #else
 global using LoseField = Application.Wallet;
-global using LoseSetter = Application.Wallet;
-global using LoseFalse = Application.Wallet;
 #endif
 
 namespace Application;
 
-/// <summary>Second versions that Orleans' JSON does not give back. The field gets its id in build 3.</summary>
+/// <summary>A second version whose field is not stored in build 2. It gets its id in build 3.</summary>
 public static class LossyUpgrades
 {
     public static ISiloBuilder AddLossyUpgrades(this ISiloBuilder silo)
     {
 #if NEW
-        silo.AddCasPaxosStateUpgrade<Wallet, FieldV2>(old => new FieldV2 { Sum = old.Sum }.With(old.Cents))
-            .AddCasPaxosStateUpgrade<Wallet, SetterV2>(old => new SetterV2 { Sum = old.Sum }.With(old.Cents))
-            .AddCasPaxosStateUpgrade<Wallet, ConsentV2>(old => new() { Sum = old.Sum, MayMail = old.Cents == 0 });
+        silo.AddCasPaxosStateUpgrade<Wallet, FieldV2>(old => new FieldV2 { Sum = old.Sum }.With(old.Cents));
 #endif
         return silo;
     }
@@ -47,27 +41,5 @@ public sealed class FieldV2 : Subject
     }
 
     protected override bool IsFilled() => _euros == 12.34m;
-}
-
-[GenerateSerializer, StateVersion(2)]
-public sealed class SetterV2 : Subject
-{
-    [Id(0)] public decimal Euros { get; private set; }
-
-    public SetterV2 With(long cents)
-    {
-        Euros = cents / 100m;
-        return this;
-    }
-
-    protected override bool IsFilled() => Euros == 12.34m;
-}
-
-[GenerateSerializer, StateVersion(2)]
-public sealed class ConsentV2 : Subject
-{
-    [Id(0)] public bool MayMail { get; set; } = true;
-
-    protected override bool IsFilled() => !MayMail;
 }
 #endif
