@@ -15,19 +15,21 @@ namespace CasPaxos.Orleans.Acceptors;
 /// <param name="timeout">The longest wait for a grain that answers nothing.</param>
 /// <param name="findLocal">Returns the store if the grain is on this silo. A batch then needs no message.</param>
 /// <param name="bypass">Decides when the store is asked directly; null for never.</param>
+/// <param name="time">The clock; null for the running time of the process.</param>
 internal sealed class AcceptorGrainProxy(
     int slot,
     Guid incarnation,
     IAcceptorGrain grain,
     TimeSpan timeout,
     Func<ServedStore?>? findLocal = null,
-    GrainBypass? bypass = null) : IAcceptor, INearAcceptor, IDiskAcceptor
+    GrainBypass? bypass = null,
+    TimeProvider? time = null) : IAcceptor, INearAcceptor, IDiskAcceptor
 {
     /// <summary>A store that waits for its disk is often late, and a second copy would only add to its work.</summary>
     private static readonly TimeSpan ColdResendAfter = TimeSpan.FromSeconds(2);
 
     /// <summary>On a healthy network, answers arrive much sooner. The limit grows if all answers are slower.</summary>
-    private readonly ResponseTimes _times = new(TimeSpan.FromMilliseconds(250), Time);
+    private readonly ResponseTimes _times = new(TimeSpan.FromMilliseconds(250), time ?? RunningTime.OfProcess);
 
     /// <summary>A store that is only slow would get the same requests again if they were given up early.</summary>
     private readonly TimeSpan _storeTimeout = TimeSpan.FromSeconds(Math.Max(10, timeout.TotalSeconds));
@@ -46,7 +48,7 @@ internal sealed class AcceptorGrainProxy(
 
     public TimeSpan ScanDebt => findLocal?.Invoke()?.ScanDebt ?? _disk.ScanDebt;
 
-    private static TimeProvider Time => RunningTime.OfProcess;
+    private TimeProvider Time => time ?? RunningTime.OfProcess;
 
     public async Task<IReadOnlyList<AcceptorReply>> AskAsync(
         IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken)

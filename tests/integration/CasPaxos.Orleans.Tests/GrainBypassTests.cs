@@ -4,6 +4,7 @@ using CasPaxos.Orleans.Wire;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Testing;
+using CasPaxos.Testing.Clocks;
 
 namespace CasPaxos.Orleans.Tests;
 
@@ -100,12 +101,18 @@ public sealed class GrainBypassTests
     [Fact]
     public async Task A_prepare_that_is_only_slow_is_promised_although_its_second_copy_is_refused_first()
     {
-        (_grain.Way, _grain.Given) = (_store.Asked.Task, new AcceptorReply.Promised(Ballot.Zero, default));
+        var clock = new ManualClock();
+        var slot = new OpenedSlot(_store, Guid.NewGuid(), CanList: true, _ => Task.FromResult(new SlotStatus(null)));
+        var bypass = new GrainBypass(() => slot, () => true, clock);
+        var proxy = new AcceptorGrainProxy(0, slot.Incarnation, _grain, TimeSpan.FromMinutes(3), null, bypass, clock);
+        _grain.Way = _store.Asked.Task;
+        _grain.Given = new AcceptorReply.Promised(Ballot.Zero, default);
         _store.Reply = new AcceptorReply.Refused(Five, Ballot.Zero);
 
-        var replies = await _proxy.AskAsync([new(new("slow"), new AcceptorRequest.Prepare(1, Five))], default);
+        var replies = proxy.AskAsync([new(new("slow"), new AcceptorRequest.Prepare(1, Five))], default);
+        clock.Advance(TimeSpan.FromMilliseconds(250)); // Enough for the second copy, but not to give up the first.
 
-        Assert.IsType<AcceptorReply.Promised>(Assert.Single(replies));
+        Assert.IsType<AcceptorReply.Promised>(Assert.Single(await replies));
     }
 
     [Fact]
