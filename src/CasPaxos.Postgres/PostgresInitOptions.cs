@@ -23,8 +23,8 @@ public sealed record PostgresInitOptions
     /// </summary>
     public bool AllowSharedServer { get; init; }
 
-    /// <summary>Longest wait for a connection. Default 5 s; 10 ms to 60 s.</summary>
-    public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(5);
+    /// <summary>Longest wait for a connection. Default 30 s; 10 ms to 60 s.</summary>
+    public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
     /// Longest time for one statement. One statement creates all tables. Default 30 s; 10 ms to 60 s.

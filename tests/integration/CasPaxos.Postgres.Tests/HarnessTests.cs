@@ -14,8 +14,7 @@ public sealed class HarnessTests
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
         string[] folders;
 
-        await using (var cluster = await PostgresTestCluster.StartAsync(
-            server: new PostgresServerOptions { InMemory = true }, acceptors: TestAcceptor.Patient))
+        await using (var cluster = await PostgresTestCluster.StartAsync(server: new() { InMemory = true }))
         {
             folders = [.. cluster.Servers.Select(server => server.DataFolder)];
             var replies = await Task.WhenAll(cluster.Cluster.Acceptors.Select(acceptor => acceptor.AskAsync(

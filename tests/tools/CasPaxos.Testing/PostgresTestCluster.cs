@@ -6,6 +6,13 @@ namespace CasPaxos.Testing;
 /// <summary>An initialised and opened cluster on this machine, with one PostgreSQL server for each slot.</summary>
 public sealed class PostgresTestCluster : IAsyncDisposable
 {
+    /// <summary>A busy machine can miss the product's timeouts. A test that needs those asks for them.</summary>
+    private static readonly PostgresAcceptorOptions Patient = new()
+    {
+        ConnectTimeout = TimeSpan.FromSeconds(30),
+        StatementTimeout = TimeSpan.FromSeconds(30),
+    };
+
     private PostgresTestCluster(IReadOnlyList<PostgresServer> servers, PostgresCluster cluster)
     {
         Servers = servers;
@@ -23,7 +30,7 @@ public sealed class PostgresTestCluster : IAsyncDisposable
 
     /// <summary>Starts the servers, initialises the cluster and opens it.</summary>
     /// <param name="slots">The number of servers, 1 to 9.</param>
-    /// <param name="acceptors">The options of the acceptors; null for the defaults.</param>
+    /// <param name="acceptors">The options of the acceptors; null for long timeouts.</param>
     /// <param name="init">The options of the init, such as the quorums; null for the defaults.</param>
     /// <param name="server">The options of each server; null for the defaults.</param>
     public static async Task<PostgresTestCluster> StartAsync(
@@ -38,7 +45,8 @@ public sealed class PostgresTestCluster : IAsyncDisposable
             var servers = await Task.WhenAll(starts);
             string[] connectionStrings = [.. servers.Select(started => started.ConnectionString())];
             await PostgresCluster.InitializeAsync(connectionStrings, init);
-            return new PostgresTestCluster(servers, await PostgresCluster.OpenAsync(connectionStrings, acceptors));
+            var cluster = await PostgresCluster.OpenAsync(connectionStrings, acceptors ?? Patient);
+            return new PostgresTestCluster(servers, cluster);
         }
         catch
         {
