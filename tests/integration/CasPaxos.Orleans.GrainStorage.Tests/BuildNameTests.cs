@@ -1,5 +1,6 @@
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
+using CasPaxos.Simulation;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -18,26 +19,39 @@ public interface IHistoryGrain<T> : IGrainWithStringKey
 /// <summary>Builds of an application give one state names that differ in assembly versions.</summary>
 public sealed class BuildNameTests
 {
+    /// <summary>Each digit is a build, and a minus marks a clear. This build is 5.</summary>
+    private static readonly Dictionary<string, string> Choices = new()
+    {
+        [""] = "5",
+        ["1"] = "1",
+        ["7"] = "7",
+        ["1 2 5"] = "5",
+        ["1 -5"] = "5",
+        ["2 1"] = "1 2",
+        ["-1"] = "1",
+        ["-2 -1"] = "2",
+        ["-1 2"] = "2",
+        ["1 -2"] = "1 2",
+    };
+
     private readonly RegisterClient _registers = new MemoryCluster().Client();
 
-    /// <summary>Each digit is a build, and a minus marks a clear. This build is 5.</summary>
-    [Theory]
-    [InlineData("", "5")]
-    [InlineData("1", "1")]
-    [InlineData("7", "7")]
-    [InlineData("1 2 5", "5")]
-    [InlineData("1 -5", "5")]
-    [InlineData("2 1", "1 2")]
-    [InlineData("-1", "1")]
-    [InlineData("-2 -1", "2")]
-    [InlineData("-1 2", "2")]
-    [InlineData("1 -2", "1 2")]
-    public void The_own_key_wins_and_else_the_only_one_that_may_be_the_latest(string found, string expected)
-    {
-        var registers = found.Split(' ', StringSplitOptions.RemoveEmptyEntries)
-            .Select(one => new BuildName(Name(one[^1] - '0'), IsCleared: one[0] == '-'));
+    [Fact]
+    public void The_own_key_wins_and_else_the_only_one_that_may_be_the_latest() =>
+        Assert.Equal(Choices, Choices.Keys.ToDictionary(found => found, found => Choose(typeof(BuildNames), found)));
 
-        Assert.Equal(expected.Split(' ').Select(one => Name(one[0] - '0')), BuildNames.Choose(Name(5), [.. registers]));
+    [Theory]
+    [Trait("Category", "Slow")]
+    [InlineData("names-ignore-own-clear", "one => one.State == own", "one => one.State == own && !one.IsCleared")]
+    [InlineData("names-ignore-later-clear", "IsOlder(one.State, state.State)", "true")]
+    [InlineData("names-take-first-of-several", ": names;", ": names[..1];")]
+    public void A_mutant_chooses_another_key(string name, string text, string broken)
+    {
+        var mutant = new Mutant(name, "An outdated state is used.", new Patch("names/BuildNames.cs", text, broken));
+
+        var names = MutantCompiler.Build(mutant, typeof(BuildNames));
+
+        Assert.Contains(Choices, choice => Choose(names, choice.Key) != choice.Value);
     }
 
     [Fact]
@@ -130,6 +144,21 @@ public sealed class BuildNameTests
 
             return await grain.AddAsync("c");
         }
+    }
+
+    /// <summary>A mutant has types of its own, so this calls it by reflection.</summary>
+    private static string Choose(Type names, string found)
+    {
+        var builds = found.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        var type = names.Assembly.GetType(typeof(BuildName).FullName!)!;
+        var registers = Array.CreateInstance(type, builds.Length);
+        foreach (var (index, build) in builds.Index())
+        {
+            registers.SetValue(Activator.CreateInstance(type, Name(build[^1] - '0'), build[0] == '-'), index);
+        }
+
+        var chosen = (List<string>)names.GetMethod(nameof(BuildNames.Choose))!.Invoke(null, [Name(5), registers])!;
+        return string.Join(' ', chosen.Select(name => Enumerable.Range(0, 10).Single(build => Name(build) == name)));
     }
 
     private static string Name(int build) =>
