@@ -82,6 +82,14 @@ internal sealed partial class JsonShapes(JsonSerializerSettings settings) : Defa
 
     public JsonSerializerSettings Settings => settings;
 
+    public void Run(IList<SerializationCallback> callbacks, object value)
+    {
+        for (var index = 0; index < callbacks.Count; index++)
+        {
+            callbacks[index](value, settings.Context);
+        }
+    }
+
     /// <summary>Returns the name that Newtonsoft writes.</summary>
     public static string NameOf(Type type) =>
         $"{AssemblyDetails().Replace(type.FullName ?? type.Name, "")}, {type.Assembly.GetName().Name}";

@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using Newtonsoft.Json;
-using Newtonsoft.Json.Serialization;
 
 namespace CasPaxos.Orleans.Storage;
 
@@ -18,7 +17,7 @@ internal sealed partial class StateReader
         var isConstructed = existing is null && shape.HasParameters;
         var target = existing ?? Create(head, shape, place, stored, scalars);
         Register(head, target);
-        Run(shape.Contract.OnDeserializingCallbacks, target);
+        shapes.Run(shape.Contract.OnDeserializingCallbacks, target);
         for (var index = 0; index < stored.Length; index++)
         {
             var member = shape.Members[index];
@@ -37,15 +36,15 @@ internal sealed partial class StateReader
 
         scalars?.ForEach(one => Restore(target, one.Member, one.Value));
         others?.ForEach(one => ReadOther(target, shape, one));
-        Run(shape.Contract.OnDeserializedCallbacks, target);
+        shapes.Run(shape.Contract.OnDeserializedCallbacks, target);
         return target;
     }
 
     /// <summary>Gives each member its stored value, and returns the properties that belong to none.</summary>
-    private static List<System.Text.Json.JsonProperty>? Sort(
+    private static List<JsonProperty>? Sort(
         JsonElement json, JsonHead head, ObjectShape shape, JsonElement[] stored)
     {
-        var others = default(List<System.Text.Json.JsonProperty>);
+        var others = default(List<JsonProperty>);
         var skipped = 0;
         var next = 0;
         foreach (var property in json.EnumerateObject())
@@ -125,7 +124,7 @@ internal sealed partial class StateReader
         JsonMember member,
         ObjectShape shape,
         JsonElement[] stored,
-        List<System.Text.Json.JsonProperty>? others)
+        List<JsonProperty>? others)
     {
         if (!member.IsHidden || member.Parameter is not null)
         {
@@ -269,7 +268,7 @@ internal sealed partial class StateReader
         }
     }
 
-    private void ReadOther(object target, ObjectShape shape, System.Text.Json.JsonProperty property)
+    private void ReadOther(object target, ObjectShape shape, JsonProperty property)
     {
         var name = ScalarText.NameOf(property);
         HasUnknownMembers |= shape.IsUnknown(name);
@@ -277,14 +276,6 @@ internal sealed partial class StateReader
         {
             var type = shape.Contract.ExtensionDataValueType ?? typeof(object);
             add(target, name, Read(property.Value, shapes.PlaceOf(type), member: null, existing: null));
-        }
-    }
-
-    private void Run(IList<SerializationCallback> callbacks, object value)
-    {
-        for (var index = 0; index < callbacks.Count; index++)
-        {
-            callbacks[index](value, shapes.Settings.Context);
         }
     }
 }

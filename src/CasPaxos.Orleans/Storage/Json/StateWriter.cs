@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using Newtonsoft.Json;
 using Newtonsoft.Json.Linq;
-using Newtonsoft.Json.Serialization;
 
 namespace CasPaxos.Orleans.Storage;
 
@@ -131,7 +130,7 @@ internal sealed partial class StateWriter(JsonShapes shapes, ObjectIds ids)
         }
 
         HasDoubt |= shape.HasDoubt;
-        Run(shape.Contract.OnSerializingCallbacks, value);
+        shapes.Run(shape.Contract.OnSerializingCallbacks, value);
         Open('{');
         WriteId(isPair ? null : ids.Add(value, _at.IsSkipped));
         WriteType(isNamed ? shape : null);
@@ -152,7 +151,7 @@ internal sealed partial class StateWriter(JsonShapes shapes, ObjectIds ids)
         }
 
         Close('}');
-        Run(shape.Contract.OnSerializedCallbacks, value);
+        shapes.Run(shape.Contract.OnSerializedCallbacks, value);
     }
 
     private void WriteMember(object owner, JsonMember member, JsonPlace place)
@@ -309,14 +308,6 @@ internal sealed partial class StateWriter(JsonShapes shapes, ObjectIds ids)
         if (shape is not null)
         {
             Separate().Append("\"$type\":\"").Append(shape.Name).Append('"');
-        }
-    }
-
-    private void Run(IList<SerializationCallback> callbacks, object value)
-    {
-        for (var index = 0; index < callbacks.Count; index++)
-        {
-            callbacks[index](value, shapes.Settings.Context);
         }
     }
 
