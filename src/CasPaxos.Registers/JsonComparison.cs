@@ -16,15 +16,14 @@ internal static class JsonComparison
         "would come back with another value; give it a setter that stores what it gets, and no initial value that " +
         "JSON keeps or adds to; or [JsonIgnore] if it may be lost");
 
-    /// <exception cref="NotSupportedException">They differ. The message names the member.</exception>
-    public static void RequireSame(JsonTypeInfo info, object? written, object? read)
-    {
-        if (Compare(info, written, read) is { } loss)
+    /// <summary>Names the member that differs, and the remedy; null if none does.</summary>
+    public static string? FindLoss(JsonTypeInfo info, object? written, object? read) =>
+        Compare(info, written, read) switch
         {
-            var subject = loss.Path is "" ? "the value" : $"its member '{loss.Path.TrimStart('.')}'";
-            throw JsonLosses.Lossy(info.Type, $"{subject} {loss.Reason}");
-        }
-    }
+            null => null,
+            { Path: "" } loss => $"the value {loss.Reason}",
+            var loss => $"its member '{loss.Path.TrimStart('.')}' {loss.Reason}",
+        };
 
     private static Loss? Compare(JsonTypeInfo info, object? written, object? read)
     {

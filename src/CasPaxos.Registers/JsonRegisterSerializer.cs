@@ -21,18 +21,11 @@ public sealed class JsonRegisterSerializer<T>(JsonSerializerOptions? options = n
     /// <inheritdoc/>
     public ReadOnlyMemory<byte> Serialize(T value)
     {
-        var stacks = JsonStacks.Written;
-        var bytes = JsonSerializer.SerializeToUtf8Bytes(value, _options);
-
-        // A read reverses every stack, at any depth. So what it returns is written in the order that reads rightly.
-        if (JsonStacks.Written != stacks && TryRead(bytes, out var reversed))
+        var bytes = JsonStacks.Serialize(value, _options);
+        if (_compares && TryRead(bytes, out var read)
+            && JsonComparison.FindLoss(_options.GetTypeInfo<T>(), value, read) is { } loss)
         {
-            bytes = JsonSerializer.SerializeToUtf8Bytes(reversed, _options);
-        }
-
-        if (_compares && TryRead(bytes, out var read))
-        {
-            JsonComparison.RequireSame(_options.GetTypeInfo<T>(), value, read);
+            throw JsonLosses.Lossy(typeof(T), loss);
         }
 
         return bytes;

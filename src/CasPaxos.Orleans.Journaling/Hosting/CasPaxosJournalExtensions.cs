@@ -1,5 +1,3 @@
-using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Jobs;
@@ -45,7 +43,7 @@ public static class CasPaxosJournalExtensions
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         builder.Services.AddProviderOptions<CasPaxosJournalOptions, CasPaxosJournalOptions.Validator>(name)
             .Configure(configure ?? (static _ => { }));
-        builder.Services.PostConfigure<JsonJournalOptions>(UseReflectionLast);
+        builder.Services.PostConfigure<JsonJournalOptions>(JournalJson.AddLast);
         GrainPresence.AddTo(builder.Services);
         builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<IOutgoingGrainCallFilter, AbsentTargets>());
         ProviderHosts.AddTo(builder.Services, services => services.GetKeyedService<IJournalStorageProvider>(name));
@@ -58,16 +56,6 @@ public static class CasPaxosJournalExtensions
     public static ISiloBuilder UseCasPaxosDurableJobs(
         this ISiloBuilder builder, Action<CasPaxosJournalOptions>? configure = null) =>
         builder.AddCasPaxosJournalStorage(configure).UseJournaledDurableJobs();
-
-    /// <summary>Orleans' JSON format refuses even a string, unless the application generates its metadata.</summary>
-    private static void UseReflectionLast(JsonJournalOptions json)
-    {
-        if (JsonSerializer.IsReflectionEnabledByDefault && json.SerializerOptions is { IsReadOnly: false } options
-            && !options.TypeInfoResolverChain.OfType<DefaultJsonTypeInfoResolver>().Any())
-        {
-            json.AddTypeInfoResolver(new DefaultJsonTypeInfoResolver());
-        }
-    }
 
     private static JobShards Make(IServiceProvider services, string name)
     {
