@@ -18,13 +18,23 @@ internal static class FileImport
     public static async Task<Importer> CheckAsync(
         RegisterClient registers, Stream file, ExportSurvey survey, ImportOptions options, CancellationToken stop)
     {
-        var (guarded, warning) = await ImportTransactions.PrepareAsync(registers, file, options, stop);
+        var (guarded, warning) = await PrepareAsync(registers, file, options, stop);
         var importer = await CheckSettledAsync(registers, file, survey, guarded, stop);
         importer.Summary.Warning = warning;
         return importer;
     }
 
-    /// <summary>Does the same for a caller that has looked after the transactions itself.</summary>
+    /// <summary>Returns options that protect erasures and transactions, and a warning or null.</summary>
+    /// <exception cref="AdminException">They cannot be protected.</exception>
+    public static async Task<(ImportOptions Options, string? Warning)> PrepareAsync(
+        RegisterClient registers, Stream file, ImportOptions options, CancellationToken stop)
+    {
+        var (reduced, erased) = await ErasedGrains.PrepareAsync(registers, file, options, stop);
+        var (guarded, unfinished) = await ImportTransactions.PrepareAsync(registers, file, reduced, stop);
+        return (guarded, $"{erased} {unfinished}".Trim() is [_, ..] warning ? warning : null);
+    }
+
+    /// <summary>Checks the cluster for a caller that has looked after the transactions itself.</summary>
     public static async Task<Importer> CheckSettledAsync(
         RegisterClient registers, Stream file, ExportSurvey survey, ImportOptions options, CancellationToken stop)
     {

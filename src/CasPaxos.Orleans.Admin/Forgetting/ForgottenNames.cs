@@ -19,7 +19,7 @@ internal sealed record ForgottenName(string Service, string Digest)
 
 /// <summary>
 /// The grains that were forgotten last. A repeated run finds no data, and only this tells it from a run with a misspelt
-/// name once the tombstones are erased. It also lets an undo warn.
+/// name once the tombstones are erased. It also keeps imports and undos from bringing these grains back.
 /// </summary>
 internal sealed record ForgottenNames(IReadOnlyList<ForgottenName> Names)
 {
@@ -90,15 +90,25 @@ internal sealed record ForgottenNames(IReadOnlyList<ForgottenName> Names)
         return new([.. kept, name]) { Ended = times, DroppedBefore = dropped.Append(DroppedBefore).Max() };
     }
 
-    /// <summary>A backup from after the deletion has only what the grain has stored since. Pure.</summary>
+    /// <summary>
+    /// Returns a test of whether a grain was erased after a time. Data from after the deletion is only what the grain
+    /// has stored since. Pure.
+    /// </summary>
+    public Func<SelectedGrain, DateTimeOffset, bool> ToTest()
+    {
+        var names = Names.ToHashSet();
+        return (grain, moment) => names.Count > 0 && ForgottenName.Of(grain) is var name && names.Contains(name)
+            && moment <= Ended.GetValueOrDefault(name.Digest, moment);
+    }
+
+    /// <summary>Returns the warnings of an undo that brings back grains as they were at a moment. Pure.</summary>
     public List<string> Warn(IEnumerable<SelectedGrain> restored, DateTimeOffset moment)
     {
-        var (grains, names) = (restored.Distinct().ToList(), Names.ToHashSet());
+        var (grains, wasErased) = (restored.Distinct().ToList(), ToTest());
         List<string> warnings =
         [
             .. from grain in grains
-               let name = ForgottenName.Of(grain)
-               where names.Contains(name) && moment <= Ended.GetValueOrDefault(name.Digest, moment)
+               where wasErased(grain, moment)
                select $"The grain {ShellText.Escape($"{grain}")} was forgotten, and this undo brings its data back. " +
                    "If it must stay erased, forget it again afterwards.",
         ];

@@ -18,7 +18,7 @@ internal sealed class FileSettlement(TransactionReader reader)
 
     private readonly List<(FoundState State, TransactionOutline Outline)> _open = [];
     private readonly Dictionary<string, List<ExportLine>> _settled = [];
-    private readonly List<string> _doubts = [];
+    private readonly List<(string Key, string Text)> _doubts = [];
 
     /// <summary>The keys of the transactional states among the scanned lines.</summary>
     public HashSet<string> Keys { get; } = [];
@@ -27,7 +27,7 @@ internal sealed class FileSettlement(TransactionReader reader)
 
     /// <summary>Says which states may have a committed transaction that cannot be kept; null if none has.</summary>
     public string? Doubts => _doubts is [] ? null
-        : string.Join(' ', _doubts.Take(NamedMax)) +
+        : string.Join(' ', _doubts.Take(NamedMax).Select(static doubt => doubt.Text)) +
             (_doubts.Count > NamedMax ? $" There are {_doubts.Count - NamedMax:N0} more such states." : "");
 
     /// <summary>Returns the reading of a stream that can seek.</summary>
@@ -69,8 +69,8 @@ internal sealed class FileSettlement(TransactionReader reader)
             }
             else if (outline is null && await reader.IsForSilosAsync(state, stop) && !await stays(state))
             {
-                _doubts.Add($"'{ShellText.Escape(state.Key)}' is a transactional state that only the application's " +
-                    "serializer can read, and that has failed.");
+                _doubts.Add((state.Key, $"'{ShellText.Escape(state.Key)}' is a transactional state that only the " +
+                    "application's serializer can read, and that has failed."));
             }
         }
     }
@@ -93,8 +93,8 @@ internal sealed class FileSettlement(TransactionReader reader)
             if (doubt is not null)
             {
                 var coordinator = doubt.Coordinator is { } party ? $", '{ShellText.Escape(party)}'," : "";
-                _doubts.Add($"{subject}, and the file does not show whether its coordinator{coordinator} had " +
-                    "committed that.");
+                _doubts.Add((state.Key, $"{subject}, and the file does not show whether its coordinator{coordinator} " +
+                    "had committed that."));
             }
             else if (await reader.SettleAsync(state, number, stop) is { } settled)
             {
@@ -102,7 +102,19 @@ internal sealed class FileSettlement(TransactionReader reader)
             }
             else if (number != outline.Committed)
             {
-                _doubts.Add($"{subject} that was committed, but its record cannot be rewritten safely.");
+                _doubts.Add((state.Key, $"{subject} that was committed, but its record cannot be rewritten safely."));
+            }
+        }
+    }
+
+    /// <summary>Drops the doubts about the states that will not be written.</summary>
+    public async Task DismissAsync(Func<string, Task<bool>> isLeftOut)
+    {
+        foreach (var doubt in _doubts.ToList())
+        {
+            if (await isLeftOut(doubt.Key))
+            {
+                _doubts.Remove(doubt);
             }
         }
     }

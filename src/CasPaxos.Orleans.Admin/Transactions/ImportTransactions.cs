@@ -18,9 +18,10 @@ internal static class ImportTransactions
 
         var (reader, reading) = (new TransactionReader(registers), FileSettlement.ReadingOf(file));
         var settlement = new FileSettlement(reader);
-        await reading(lines => settlement.ScanAsync(lines.Where(line => options.Wants(line.Owner)), StaysAsync, stop));
+        await reading(lines => settlement.ScanAsync(lines.Where(IsWritten), StaysAsync, stop));
         await settlement.DecideAsync(reading, stop);
-        if (settlement.Doubts is { } doubts && options is { Overwrite: true, AcceptLoss: false })
+        await settlement.DismissAsync(async key => await FindKeptAsync(key) is not null); // These are conflicts.
+        if (settlement.Doubts is { } doubts && !options.AcceptLoss)
         {
             throw AdminException.Refuse(
                 $"{doubts} The import could lose a committed transaction. Use a complete backup of another restore " +
@@ -43,12 +44,24 @@ internal static class ImportTransactions
             };
         }
 
+        if (reader.Unchecked.FirstOrDefault() is { } unknown && !options.AcceptLoss)
+        {
+            throw AdminException.Refuse($"{unknown} If that is not possible, add --accept-loss.");
+        }
+
         warnings.AddRange(reader.Warnings);
         return (guarded, warnings is [] ? null : $"Warning: {string.Join(' ', warnings)}");
 
+        bool IsWritten(ExportLine line) => options.Wants(line.Owner) && !options.Withheld.Contains(line.Owner.Text);
+
         // The cluster may have been restored from this file. It then finishes the transaction by itself.
-        async Task<bool> StaysAsync(FoundState state) => !options.Overwrite
-            && await registers.GetAsync(new(state.Key), stop) is Outcome.Applied { Current.Exists: true } read
-            && RegisterImport.IsSame(read.Current.Payload, state.Line.Value!.Value, logs: null);
+        async Task<bool> StaysAsync(FoundState state) => await FindKeptAsync(state.Key) is { } kept
+            && RegisterImport.IsSame(kept.Payload, state.Line.Value!.Value, logs: null);
+
+        async Task<Snapshot?> FindKeptAsync(string key) => !options.Overwrite
+            && await registers.GetAsync(new(key), stop) is Outcome.Applied { Current.Exists: true } read
+            && RootImport.ContentOf(read.Current.Payload) is not null
+                ? read.Current
+                : null;
     }
 }

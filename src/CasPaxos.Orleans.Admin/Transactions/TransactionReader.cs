@@ -27,16 +27,16 @@ internal sealed class TransactionReader(Func<TransactionExchange?> connect)
     {
     }
 
-    /// <summary>
-    /// Names the states that were taken for ordinary ones, because no running silo can read them. A refusal would
-    /// break the scripts that stop the application first, and would last forever once the class is gone.
-    /// </summary>
-    public IEnumerable<string> Warnings => (_exchange.IsValueCreated ? _exchange.Value?.Unknown ?? [] : [])
+    /// <summary>Names the states that were taken for ordinary ones, because no running silo can read them.</summary>
+    public IEnumerable<string> Unchecked => (_exchange.IsValueCreated ? _exchange.Value?.Unknown ?? [] : [])
         .Select(static subject => subject.Kind).Distinct().Order(StringComparer.Ordinal).Select(static kind =>
             $"The transactional states '{ShellText.Escape(kind)}' are not checked for unfinished transactions, " +
             "because no running silo has their class and serializer. Such a transaction can lose its part in one " +
-            "grain. To have them checked, let a silo of the application run.")
-        .Concat(_unreadable.Values.Order(StringComparer.Ordinal).Select(static key =>
+            "grain. To have them checked, let a silo of the application run.");
+
+    /// <summary>Adds the present states that the serializer fails on. A refusal would prevent their repair.</summary>
+    public IEnumerable<string> Warnings =>
+        Unchecked.Concat(_unreadable.Values.Order(StringComparer.Ordinal).Select(static key =>
             $"The application's serializer cannot read '{ShellText.Escape(key)}', so states like that one are not " +
             "checked for unfinished transactions. Check the grains of their latest transactions."));
 

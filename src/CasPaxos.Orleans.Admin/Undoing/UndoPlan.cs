@@ -21,6 +21,7 @@ internal sealed class UndoPlan(IRegisterClient registers, UndoTarget target)
     private const int CharsOfType = 160, CharsOfOne = 600;
 
     private readonly HashSet<string> _doneMoves = [];
+    private readonly HashSet<string> _withheld = [];
 
     /// <summary>Hashed keys in the backup whose grain is unknown, because the value is large or unreadable.</summary>
     private readonly HashSet<string> _unowned = [];
@@ -28,6 +29,12 @@ internal sealed class UndoPlan(IRegisterClient registers, UndoTarget target)
     public List<UndoChange> Changes { get; } = [];
 
     public long Unchanged { get; private set; }
+
+    /// <summary>True for a grain that was erased after the backup, and that the undo must leave alone.</summary>
+    public Predicate<GrainOwner> StaysErased { get; set; } = static _ => false;
+
+    /// <summary>The keys that differ from the backup, but belong to such grains.</summary>
+    public IReadOnlySet<string> Withheld => _withheld;
 
     /// <summary>The grain or the type that was found; null for none.</summary>
     public SelectedGrain? Owner { get; private set; }
@@ -153,6 +160,14 @@ internal sealed class UndoPlan(IRegisterClient registers, UndoTarget target)
         if (action is null)
         {
             Unchanged++;
+            return;
+        }
+
+        if (then is not null && owner is not null && StaysErased(owner))
+        {
+            _withheld.Add(key);
+            var shown = now is null ? null : "(stored since the erasure)";
+            Changes.Add(new UndoChange(UndoAction.Keep, key, owner, shown, "(the grain was erased since)"));
             return;
         }
 

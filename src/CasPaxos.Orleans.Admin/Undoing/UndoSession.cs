@@ -50,6 +50,7 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
         _past = await backup.ReadAsync(registers.Configuration.ClusterId, SelectAsync, stop);
         _keys = backup.Keys; // What the backup protects must not lie open beside it.
         var survey = backup.Survey(_past, wants: null, stop);
+        await ProtectErasuresAsync(survey.Header.Moment ?? survey.Header.Began, stop);
         _steps = new(registers, Plan, _past, survey, async grain => Silos = await deactivation.RunAsync(grain, stop))
         {
             Transactions = _transactions,
@@ -68,6 +69,7 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
         {
             Overwrite = true,
             MayReplace = _transactions.Present.MayReplaceAsync,
+            Amend = lines => lines.Where(line => !Plan.Withheld.Contains(line.Owner.Text)),
             Request = request,
             LeavesUnfinished = true, // The deletions follow.
             Purpose = $"to undo {Plan.Subject} to {BackupCatalog.Format(survey.Header.Moment ?? survey.Header.Began)}",
@@ -134,6 +136,16 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
     }
 
     public void Dispose() => _past?.Dispose();
+
+    /// <summary>Only an undo that names one grain or one key can mean to take an erasure back.</summary>
+    private async Task ProtectErasuresAsync(DateTimeOffset moment, CancellationToken stop)
+    {
+        if (target.Grains is { IsWholeType: true }
+            && (await ForgottenNames.In(registers).ReadAsync(stop)).Value?.ToTest() is { } wasErased)
+        {
+            Plan.StaysErased = owner => wasErased(new(owner.Service, owner.Id.Type, owner.Id.Key), moment);
+        }
+    }
 
     private ExportFile Create(string? path, ExportHeader header)
     {

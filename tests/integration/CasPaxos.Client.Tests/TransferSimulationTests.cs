@@ -49,7 +49,7 @@ public sealed class TransferSimulationTests
         new(
             "import-accepts-doubt-unasked",
             "An undecided prepare record is written without --accept-loss.",
-            new Patch("ImportTransactions.cs", "{ Overwrite: true, AcceptLoss: false }", "{ Overwrite: false }")),
+            new Patch("ImportTransactions.cs", "doubts && !options.AcceptLoss", "doubts && !options.Overwrite")),
         new(
             "import-accepts-loss-silently",
             "With --accept-loss, no warning tells of the needed commit records.",

@@ -43,7 +43,8 @@ public sealed class CopiesTests : IDisposable
         Assert.DoesNotContain(saved.Location, string.Concat((await admin.PreviewForgetAsync(other)).Copies));
         var ofType = await admin.UndoAsync(backup, new() { GrainType = id.Type, DryRun = true });
         var ofFile = await admin.UndoAsync(saved, new() { Grain = id, SaveTo = _scope.PathOf() });
-        Assert.All([ofType, ofFile], one => Assert.Contains("lazy/ada was forgotten", Assert.Single(one.Warnings)));
+        Assert.Contains("was erased since", Assert.Single(ofType.Problems));
+        Assert.Contains("lazy/ada was forgotten", Assert.Single(ofFile.Warnings));
         Assert.Equal(Secret, await ada.GetAsync());
 
         var later = await BackUpAsync();

@@ -124,6 +124,11 @@ public sealed class TransactionalStateTests(PurseSilo silo) : IClassFixture<Purs
         await RefusesAsync("--accept-loss", ImportAsync(backup, b));
 
         Assert.Equal([9, 10], await b.ReadAsync());
+        var creating = new ImportRequest { Prefix = $"grains/default/{b.GetGrainId()}/" };
+        Assert.Equal(1, (await silo.Admin.ImportAsync(backup, creating)).Failed);
+        await silo.Services.GetRequiredService<IRegisterClient>()
+            .ExecuteAsync(new($"{creating.Prefix}purse"), new Changes.Change.Delete(Expected: null));
+        await RefusesAsync("--accept-loss", silo.Admin.ImportAsync(backup, creating));
         Assert.Contains("middle of a transaction", Assert.Single((await ImportAsync(backup, b, true)).Problems));
     }
 
@@ -174,6 +179,7 @@ public sealed class TransactionalStateTests(PurseSilo silo) : IClassFixture<Purs
         var backup = await silo.BackUpAsync();
         await registers.PutAsync(key, RecordOf(2));
 
+        await RefusesAsync("are not checked", ImportAsync(backup, purse));
         var undone = await silo.UndoAsync(backup, purse);
         var restored = Assert.IsType<Outcome.Applied>(await registers.GetAsync(key));
         var forgotten = await silo.Admin.ForgetAsync(purse.GetGrainId());

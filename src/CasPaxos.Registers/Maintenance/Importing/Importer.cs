@@ -284,6 +284,11 @@ internal sealed class Importer
                 continue;
             }
 
+            if (line.IsOfPart && _options.Withheld.Contains(line.Owner.Text))
+            {
+                continue;
+            }
+
             if (ComesLast(line))
             {
                 _last.Add(line);
@@ -333,7 +338,8 @@ internal sealed class Importer
             return ImportResult.Unreadable;
         }
 
-        if (fence is not null && await IsHeldBelowAsync(fence, raising, cancellationToken))
+        if (_options.Withheld.Contains(key.Text)
+            || (fence is not null && await IsHeldBelowAsync(fence, raising, cancellationToken)))
         {
             return ImportResult.Conflict;
         }
