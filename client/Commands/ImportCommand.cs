@@ -1,10 +1,12 @@
 using System.CommandLine;
 using System.Data.Common;
+using System.Globalization;
 using CasPaxos.Changes;
+using CasPaxos.Orleans.Forgetting;
 
 namespace CasPaxos.Client;
 
-/// <summary>Copies grain states from Orleans' ADO.NET storage into registers.</summary>
+/// <summary>Copies grain states and reminders from Orleans' ADO.NET tables into registers.</summary>
 internal static class ImportCommand
 {
     private const int ValueBytesLeast = 1024;
@@ -12,8 +14,9 @@ internal static class ImportCommand
 
     private static readonly Option<string?> From = new("--from")
     {
-        Description = "The database with the table OrleansStorage. For MariaDB, MySQL and SQL Server, the string " +
-            "names the driver with Invariant, as that of a replica does. CASPAXOS_IMPORT_FROM.",
+        Description = "The database with the tables OrleansStorage and OrleansRemindersTable, or with one of them. " +
+            "For MariaDB, MySQL and SQL Server, the string names the driver with Invariant, as that of a replica " +
+            "does. CASPAXOS_IMPORT_FROM.",
         HelpName = "STRING",
     };
 
@@ -21,11 +24,31 @@ internal static class ImportCommand
     {
         Description = "The grain type and the kind of keys for the rows of the state NAME. GRAINTYPE is account for " +
             "a class AccountGrain, for example. KEYKIND is string, integer, guid, integer+string or guid+string. " +
-            "Repeat the option for each state, and for each kind of keys of a state. If a text key looks like a " +
-            "hexadecimal number or a Guid (12, ada), the table has lost its leading zeros and its case: string " +
-            "refuses such keys. string-lower and string-upper import them without leading zeros, in lower or upper " +
-            "case.",
-        HelpName = "NAME=GRAINTYPE:KEYKIND",
+            "Repeat the option for each state, and for each kind of keys of a state. If grain types share both, add " +
+            "the class of each one's state, as in state=order:guid:Order; * takes all other classes. If a text key " +
+            "looks like a hexadecimal number or a Guid (12, ada), the table has lost its leading zeros and its " +
+            "case. Name the case with string-lower or string-upper, and the width of numbers after a slash: " +
+            "string/5 for 01234, or string-lower/1 if no key has a leading zero.",
+        HelpName = "NAME=GRAINTYPE:KEYKIND[:CLASS]",
+    };
+
+    private static readonly Option<bool> Exact = new("--exact")
+    {
+        Description = "Takes each GRAINTYPE as it is written, also if it looks like the name of a class. Use this " +
+            "for names that [GrainType] gives.",
+    };
+
+    private static readonly Option<string[]> Hasher = new("--hasher")
+    {
+        Description = "The present hasher of the storage: default, orleans3 for UseOrleans3CompatibleHasher, or " +
+            "other. Required if a state has rows of several, of which grains see only one. With NAME, it applies " +
+            "to one state.",
+        HelpName = "[NAME=]HASHER",
+    };
+
+    private static readonly Option<bool> SkipReminders = new("--skip-reminders")
+    {
+        Description = "Does not read the table OrleansRemindersTable.",
     };
 
     private static readonly Option<bool> DryRun = new("--dry-run")
@@ -45,8 +68,8 @@ internal static class ImportCommand
 
     private static readonly Option<bool> AnyHash = new("--any-hash")
     {
-        Description = "Use this if the rows were written with another HashPicker than Orleans' default, such as " +
-            "UseOrleans3CompatibleHasher. The import then cannot check KEYKIND, and cannot tell x from 0+x.",
+        Description = "Use this if the rows were written with a HashPicker of your own. The import then cannot check " +
+            "KEYKIND, and cannot tell x from 0+x.",
     };
 
     private static readonly Option<bool> AnySerializer = new("--any-serializer")
@@ -80,12 +103,13 @@ internal static class ImportCommand
     {
         var command = new Command(
             "import-adonet",
-            "Copies grain states from the table of Orleans' ADO.NET storage into registers, in the format of the " +
-            "CASPaxos grain storage. Needs --direct. Creates registers that do not exist. Reports registers that " +
+            "Copies grain states, stream subscriptions and reminders from Orleans' ADO.NET tables into registers. " +
+            "Needs --direct. Creates registers that do not exist. Reports registers that " +
             "contain another state, and does not change them. After an interruption, run it again to continue. With " +
             "--service-id, imports only the rows of that service. Exit code 0 if no row is left, otherwise 2.")
         {
-            From, State, DryRun, Overwrite, SkipUnmapped, AnyHash, AnySerializer, KeyPrefix, Storage, ValueBytesMax,
+            From, State, Exact, Hasher, DryRun, Overwrite, SkipUnmapped, SkipReminders, AnyHash, AnySerializer,
+            KeyPrefix, Storage, ValueBytesMax,
         };
         CommandLineProgram.SetAction(command, RunAsync);
         return command;
@@ -94,6 +118,7 @@ internal static class ImportCommand
     private static async Task<int> RunAsync(CommandContext context)
     {
         var mappings = StateMappings.Parse(context.Get(State) ?? [], context.Get(AnyHash));
+        var hashers = HasherChoice.Parse(context.Get(Hasher) ?? []);
         var settings = ReadSettings(context);
         var serviceId = GlobalOptions.FindServiceId(context);
         if (context.Settings is not ConnectionSettings.Direct direct)
@@ -108,14 +133,30 @@ internal static class ImportCommand
         var move = await ImportDuringMove.FindAsync(
             service.Registers, serviceId, context.Get(Storage) ?? [], settings, direct.Timeout, context.Token);
         move.RequireSameSerializer(isWaived: context.Get(AnySerializer));
+        var check = await MappingCheck.ReadAsync(service.Client, context.Token);
+        var forgotten = (await ForgottenNames.In(service.Client).ReadAsync(context.Token)).Value;
+        mappings = check.Resolve(mappings, context.Get(Exact));
+        settings = settings with
+        {
+            IsMoving = move.IsMoving,
+
+            // During a move, markers keep erased grains from returning, however many they are.
+            WasErased = forgotten is null || move.IsMoving ? settings.WasErased : forgotten.ToTest(),
+        };
         await using var report = new ImportReport(context, settings.DryRun);
-        var import = new StateImport(
-            service.Registers, mappings, settings with { IsMoving = move.IsMoving }, report.Row);
-        await move.ReportAsync(import, mappings.States, missed: [], finished: false);
+        var census = new TableCensus(mappings, hashers);
+        var import = new StateImport(service.Registers, mappings, census, settings, report.Row);
+        var reminders = new ReminderImport(service.Registers, settings, report.Row);
         var (exitCode, reason) = (ExitCodes.Applied, default(string));
         try
         {
-            await report.WatchAsync(import, import.RunAsync(source.ReadAsync(serviceId, context.Token), context.Token));
+            var (rows, reminderRows) = await SurveyAsync(context, source, census, report, move.LeavesReminders);
+            MappingCheck.RequireRows(mappings, census);
+            check.RequireFit(mappings, census, settings.KeyPrefix, isServiceNamed: serviceId is not null);
+            await move.ReportAsync(import, mappings.States, missed: [], finished: false);
+            await report.WatchAsync(import.RunAsync(rows, context.Token), () => ImportReport.Text(import));
+            await report.WatchAsync(
+                reminders.RunAsync(reminderRows, context.Token), () => ImportReport.Text(reminders));
         }
 #pragma warning disable CA1031 // The report of the finished rows is printed in any case.
         catch (Exception failure)
@@ -124,17 +165,58 @@ internal static class ImportCommand
             (exitCode, reason) = Explain(failure, context.Interruption.Happened);
         }
 
-        var left = import.Count(RowResult.Conflict) + import.Count(RowResult.Refused)
-            + (context.Get(SkipUnmapped) ? 0 : import.Count(RowResult.Unmapped));
+        var unmapped = import.Unmapped.Select(static one => one.State).Distinct().ToList();
+        var missed = context.Get(SkipUnmapped) ? [] : unmapped;
+        var left = missed.Count + ((RowResult[])[RowResult.Conflict, RowResult.Refused])
+            .Sum(result => import.Count(result) + reminders.Count(result));
         exitCode = exitCode == ExitCodes.Applied && left > 0 ? ExitCodes.Refused : exitCode;
-        await report.EndAsync(import, mappings, exitCode, reason);
+        await report.EndAsync(import, reminders, mappings, exitCode, reason);
         if (reason is null)
         {
-            var missed = context.Get(SkipUnmapped) ? [] : import.Unmapped.Select(static state => state.Key);
-            await move.ReportAsync(import, mappings.States, missed, finished: true);
+            var copied = mappings.States.Union(import.States.Keys.Except(unmapped));
+            await move.ReportAsync(import, copied, missed.Except(copied), finished: true);
         }
 
         return exitCode;
+    }
+
+    /// <summary>Reads the tables before anything is written, and returns what there is to import.</summary>
+    private static async Task<(IAsyncEnumerable<StockRow> Rows, List<StockReminder> Reminders)> SurveyAsync(
+        CommandContext context, ImportSource source, TableCensus census, ImportReport report, bool isMoving)
+    {
+        var (serviceId, stop) = (GlobalOptions.FindServiceId(context), context.Token);
+        var hasStates = await source.HasStatesAsync(stop);
+        var wantsReminders = !context.Get(SkipReminders) && !isMoving;
+        var reminders = wantsReminders ? await source.ReadRemindersAsync(serviceId, stop) : null;
+
+        // Reminders may have a database of their own. Otherwise the read reports the missing table.
+        var readsStates = hasStates || reminders is null || context.Get(State) is [_, ..];
+        await report.WatchAsync(
+            census.ReadAsync(ReadRows()),
+            () => string.Create(CultureInfo.InvariantCulture, $"{census.Read} rows checked"));
+        if (serviceId is not null && census.Read == 0 && reminders is null or [])
+        {
+            var others = readsStates ? await source.ListServicesAsync(stop) : [];
+            var reminded = reminders is null ? null : await source.ReadRemindersAsync(serviceId: null, stop);
+            if (others.Union(reminded?.Select(static one => one.ServiceId) ?? []).ToList() is [_, ..] services)
+            {
+                throw AdminException.Refuse(
+                    $"No row has the service id '{ShellText.Escape(serviceId)}'. The ids in the database are " +
+                    $"{MappingCheck.Quote(services)}.");
+            }
+        }
+
+        if (reminders is null && !context.Get(SkipReminders))
+        {
+            context.Printer.Note(isMoving
+                ? "No reminders are imported. During a move, the silos copy them if they have a MovePhase."
+                : $"This database has no {StockReminders.Table}. If another one has it, import that one too.");
+        }
+
+        return (ReadRows(), reminders ?? []);
+
+        IAsyncEnumerable<StockRow> ReadRows() =>
+            readsStates ? source.ReadAsync(serviceId, stop) : AsyncEnumerable.Empty<StockRow>();
     }
 
     private static ImportSettings ReadSettings(CommandContext context)
@@ -164,6 +246,7 @@ internal static class ImportCommand
     private static (int ExitCode, string Reason) Explain(Exception failure, bool interrupted) => failure switch
     {
         _ when interrupted => (ExitCodes.Interrupted, "Interrupted. Run it again to continue."),
+        AdminException { Failure: AdminFailure.Refused } refusal => (ExitCodes.Refused, refusal.Message),
         AdminException known => (ExitCodes.Of(known.Failure), $"{known.Message} Run it again to continue."),
         DbException source => (ExitCodes.Failed, $"The states cannot be read: {CommandRunner.Causes(source)}."),
         _ => CommandRunner.Explain(failure, interrupted),

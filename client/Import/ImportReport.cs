@@ -54,33 +54,40 @@ internal sealed class ImportReport : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits for the import, and reports its progress every second.</summary>
-    public async Task WatchAsync(StateImport import, Task running)
+    /// <summary>Waits for a step of the import, and reports its progress every second.</summary>
+    public async Task WatchAsync(Task running, Func<string> progress)
     {
         while (await Task.WhenAny(running, Task.Delay(ProgressInterval)) != running)
         {
-            _context.Printer.Progress(Text(import), share: null);
+            _context.Printer.Progress(progress(), share: null);
         }
 
         await running;
     }
 
     /// <summary>Prints the counts, and the reason if the import ended early.</summary>
-    public async Task EndAsync(StateImport import, StateMappings mappings, int exitCode, string? reason)
+    public async Task EndAsync(
+        StateImport import, ReminderImport reminders, StateMappings mappings, int exitCode, string? reason)
     {
         var missing = mappings.States.Where(state => !import.States.ContainsKey(state)).ToList();
         if (_json is null)
         {
             _context.Printer.Line((_dryRun ? "Nothing was changed. Would be: " : "") + Text(import));
-            foreach (var (state, count) in import.Unmapped)
+            if (reminders.Read > 0)
             {
+                _context.Printer.Line(Text(reminders));
+            }
+
+            foreach (var (state, payload, count) in import.Unmapped)
+            {
+                var of = payload == PayloadClass.None ? "" : $" of class {ShellText.Escape(payload.FullName)}";
                 _context.Printer.Line(string.Create(
-                    CultureInfo.InvariantCulture, $"No --state for '{ShellText.Escape(state)}': {count} rows"));
+                    CultureInfo.InvariantCulture, $"No --state for '{ShellText.Escape(state)}': {count} rows{of}"));
             }
         }
         else
         {
-            Write(_json, import, exitCode, reason);
+            Write(_json, import, reminders, exitCode, reason);
             await _json.FlushAsync(CancellationToken.None);
             _context.Printer.Line("");
         }
@@ -98,19 +105,22 @@ internal sealed class ImportReport : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _json?.DisposeAsync() ?? ValueTask.CompletedTask;
 
-    private static void Write(Utf8JsonWriter json, StateImport import, int exitCode, string? reason)
+    public static string Text(StateImport import) => Text(import.Read, "rows", import.Count);
+
+    public static string Text(ReminderImport import) => Text(import.Read, "reminders", import.Count);
+
+    private static void Write(
+        Utf8JsonWriter json, StateImport import, ReminderImport reminders, int exitCode, string? reason)
     {
         json.WriteEndArray();
-        json.WriteNumber("read", import.Read);
-        foreach (var result in Enum.GetValues<RowResult>())
-        {
-            json.WriteNumber(NameOf(result), import.Count(result));
-        }
-
+        WriteCounts(import.Read, import.Count);
+        json.WriteStartObject("reminders");
+        WriteCounts(reminders.Read, reminders.Count);
+        json.WriteEndObject();
         json.WriteStartObject("unmappedStates");
-        foreach (var (state, count) in import.Unmapped)
+        foreach (var state in import.Unmapped.GroupBy(static one => one.State))
         {
-            json.WriteNumber(state, count);
+            json.WriteNumber(state.Key, state.Sum(static one => one.Rows));
         }
 
         json.WriteEndObject();
@@ -122,12 +132,23 @@ internal sealed class ImportReport : IAsyncDisposable
         }
 
         json.WriteEndObject();
+
+        void WriteCounts(long read, Func<RowResult, long> count)
+        {
+            json.WriteNumber("read", read);
+            foreach (var result in Enum.GetValues<RowResult>())
+            {
+                json.WriteNumber(NameOf(result), count(result));
+            }
+        }
     }
 
-    private static string Text(StateImport import) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"{import.Read} rows: ") + string.Join(", ", Enum.GetValues<RowResult>().Select(result => string.Create(
-            CultureInfo.InvariantCulture, $"{import.Count(result)} {NameOf(result)}")));
+    private static string Text(long read, string what, Func<RowResult, long> count) =>
+        string.Create(CultureInfo.InvariantCulture, $"{read} {what}: ") + string.Join(
+            ", ",
+            from result in Enum.GetValues<RowResult>()
+            where result != RowResult.Outdated || count(result) > 0
+            select string.Create(CultureInfo.InvariantCulture, $"{count(result)} {NameOf(result)}"));
 
     private static string NameOf(RowResult result) => result switch
     {
@@ -137,6 +158,7 @@ internal sealed class ImportReport : IAsyncDisposable
         RowResult.Cleared => "cleared",
         RowResult.Unmapped => "unmapped",
         RowResult.Conflict => "conflict",
+        RowResult.Outdated => "outdated",
         _ => "refused",
     };
 }

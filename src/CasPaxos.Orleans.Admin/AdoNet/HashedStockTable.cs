@@ -15,6 +15,9 @@ namespace CasPaxos.Orleans.Admin;
 /// <param name="serviceId">The only service to read; null for all.</param>
 internal sealed class HashedStockTable(DbDataSource source, SqlDialect dialect, string? serviceId)
 {
+    /// <summary>Selects the ids of all services.</summary>
+    public const string Services = "SELECT DISTINCT ServiceId FROM OrleansStorage";
+
     /// <summary>Selects no row, and so shows the columns.</summary>
     public const string Columns = "SELECT * FROM OrleansStorage WHERE 1 = 0";
 
@@ -42,7 +45,8 @@ internal sealed class HashedStockTable(DbDataSource source, SqlDialect dialect, 
     {
         var cases = string.Concat(olderColumns.Select(static name => $"WHEN {name} IS NOT NULL THEN '{name}' "));
         return "SELECT GrainIdN0, GrainIdN1, GrainIdExtensionString, GrainIdHash, ServiceId, GrainTypeString, " +
-            $"PayloadBinary, {(cases is "" ? "NULL" : $"CASE {cases}END")} {Following} AND GrainIdHash <= @through";
+            $"PayloadBinary, {(cases is "" ? "NULL" : $"CASE {cases}END")}, GrainTypeHash, ModifiedOn " +
+            $"{Following} AND GrainIdHash <= @through";
     }
 
     /// <summary>Reads all rows, page by page.</summary>
@@ -52,7 +56,7 @@ internal sealed class HashedStockTable(DbDataSource source, SqlDialect dialect, 
         for (var after = BeforeAll; await FindEndOfPageAsync(after, cancellationToken) is { } through; after = through)
         {
             var rows = await QueryAsync(query, after, through, ToRow, cancellationToken);
-            foreach (var state in rows.GroupBy(static row => (row.ServiceId, row.State, row.Key)))
+            foreach (var state in rows.GroupBy(static row => (row.ServiceId, row.State, row.StateHash, row.Key)))
             {
                 var isRepeated = state.Skip(1).Any();
                 foreach (var row in state)
@@ -64,20 +68,29 @@ internal sealed class HashedStockTable(DbDataSource source, SqlDialect dialect, 
     }
 
     /// <summary>Our own script for the table has columns of bytes, and stores a missing extension as empty.</summary>
-    private static string? ToText(object value) =>
+    public static string? ToText(object value) =>
         value is byte[] { Length: > 0 } bytes ? Encoding.UTF8.GetString(bytes) : value as string;
 
     /// <summary>The server has compared the service's id as it does for Orleans, perhaps without its case.</summary>
     private StockRow ToRow(DbDataReader row)
     {
         var key = new StockKey(row.GetInt64(0), row.GetInt64(1), ToText(row.GetValue(2)), row.GetInt32(3));
-        var payload = row.IsDBNull(6) ? null : (byte[])row.GetValue(6);
+        var payload = row.GetValue(6) switch
+        {
+            DBNull => null,
+            string text => Encoding.UTF8.GetBytes(text), // An administrator has made it a column of JSON or text.
+            var bytes => (byte[])bytes,
+        };
         return new(
             serviceId ?? ToText(row.GetValue(4)) ?? "",
             ToText(row.GetValue(5)) ?? "",
             key,
             payload,
-            payload is null ? ToText(row.GetValue(7)) : null);
+            payload is null ? ToText(row.GetValue(7)) : null)
+        {
+            StateHash = row.GetInt32(8),
+            Modified = DateTime.SpecifyKind(row.GetDateTime(9), DateTimeKind.Utc),
+        };
     }
 
     private async Task<List<string>> FindOlderColumnsAsync(CancellationToken cancellationToken)

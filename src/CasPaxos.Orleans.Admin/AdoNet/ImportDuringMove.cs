@@ -14,6 +14,12 @@ internal sealed class ImportDuringMove(
     /// <summary>True if the registers have taken over, so that another state in a register is newer.</summary>
     public bool IsMoving => moves.Count > 0;
 
+    /// <summary>
+    /// True if any move of the service has begun. The application then runs, and its reminders either stay in their
+    /// table, or are copied by the silos.
+    /// </summary>
+    public bool LeavesReminders { get; private init; }
+
     /// <param name="registers">The registers.</param>
     /// <param name="serviceId">The service; null for all.</param>
     /// <param name="storages">The storages whose source is the table. A row does not say it.</param>
@@ -29,8 +35,8 @@ internal sealed class ImportDuringMove(
         TimeSpan timeout,
         CancellationToken stop)
     {
-        var all = (await MoveRecord.ListAsync(registers, serviceId, stop)).Select(static one => one.Record)
-            .Where(move => move.Subject.KeyPrefix == settings.KeyPrefix).ToList();
+        var begun = (await MoveRecord.ListAsync(registers, serviceId, stop)).ConvertAll(static one => one.Record);
+        var all = begun.FindAll(move => move.Subject.KeyPrefix == settings.KeyPrefix);
         var names = all.ConvertAll(static move => move.Subject.Storage!);
         var problem = all switch
         {
@@ -53,7 +59,7 @@ internal sealed class ImportDuringMove(
         };
         var named = all.FindAll(move => storages is [] || storages.Contains(move.Subject.Storage));
         return problem is null
-            ? new(registers, named, settings.DryRun, timeout)
+            ? new(registers, named, settings.DryRun, timeout) { LeavesReminders = begun is [_, ..] }
             : throw new AdminException(AdminFailure.Refused, problem);
     }
 

@@ -29,6 +29,9 @@ internal enum RowResult
 
     /// <summary>The grain of the row is uncertain, or the state does not fit into a register.</summary>
     Refused,
+
+    /// <summary>The row is of a former hasher, so no grain has seen it since.</summary>
+    Outdated,
 }
 
 /// <summary>The settings of an import.</summary>
@@ -38,21 +41,26 @@ internal enum RowResult
 /// <param name="DryRun">True to change nothing.</param>
 /// <param name="IsMoving">True if silos write to the registers, so that every state there counts as imported.</param>
 internal sealed record ImportSettings(
-    string KeyPrefix, int ValueBytesMax, bool Overwrite, bool DryRun, bool IsMoving = false);
+    string KeyPrefix, int ValueBytesMax, bool Overwrite, bool DryRun, bool IsMoving = false)
+{
+    /// <summary>True for a grain that was erased in the cluster after a time.</summary>
+    public Func<SelectedGrain, DateTimeOffset, bool> WasErased { get; init; } = static (_, _) => false;
+}
 
 /// <summary>Copies rows of Orleans' ADO.NET storage into registers, and counts the results.</summary>
 internal sealed class StateImport(
     IRegisterClient registers,
     StateMappings mappings,
+    TableCensus census,
     ImportSettings settings,
     Action<RowResult, string, string?> report)
 {
-    private const int RowsAtATime = 32;
-    private const int TriesMax = 3;
-    private const string OthersChangeIt = "others are changing it";
+    public const int RowsAtATime = 32;
+    public const string Erased = "its grain was erased, and stays so. Delete the row in the table too";
 
     private readonly ConcurrentDictionary<string, long> _states = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<(string State, RowResult Result), long> _results = [];
+    private readonly ConcurrentDictionary<(string State, PayloadClass Class), long> _unmapped = [];
     private long _read;
 
     /// <summary>The number of rows that were read.</summary>
@@ -61,9 +69,10 @@ internal sealed class StateImport(
     /// <summary>The number of rows of each state, without those that were cleared.</summary>
     public IReadOnlyDictionary<string, long> States => _states;
 
-    /// <summary>The number of rows of each state that no <c>--state</c> names.</summary>
-    public IEnumerable<KeyValuePair<string, long>> Unmapped =>
-        _states.Where(state => !mappings.Contains(state.Key)).OrderBy(state => state.Key, StringComparer.Ordinal);
+    /// <summary>The number of rows of each state and class that no <c>--state</c> names.</summary>
+    public IEnumerable<(string State, PayloadClass Class, long Rows)> Unmapped => _unmapped
+        .OrderBy(static one => $"{one.Key}", StringComparer.Ordinal)
+        .Select(static one => (one.Key.State, one.Key.Class, one.Value));
 
     /// <summary>The number of rows with this result.</summary>
     public long Count(RowResult result) => _results.Where(one => one.Key.Result == result).Sum(one => one.Value);
@@ -94,43 +103,82 @@ internal sealed class StateImport(
         StockRow row, CancellationToken cancellationToken)
     {
         var name = $"state '{row.State}' of service '{row.ServiceId}', {row.Key}";
+        var owners = mappings.Match(row);
         if (row.IsCleared)
         {
+            // During a move, a register is newer than its row.
+            var isCurrent = !settings.IsMoving && !row.Repeated && census.JudgeHasher(row) is null;
+            foreach (var grain in owners.Where(_ => isCurrent).Select(static one => one.Grain).OfType<GrainId>())
+            {
+                var key = GrainStateKey.Of(settings.KeyPrefix, row.ServiceId, grain, row.State);
+                if (await RemoveAsync(key, cancellationToken) is { } stale)
+                {
+                    return (stale.Result, key.Register.Text, stale.Reason);
+                }
+            }
+
             return (RowResult.Cleared, name, null);
         }
 
-        if (!mappings.Contains(row.State))
+        if (owners is [])
         {
+            _unmapped.AddOrUpdate((row.State, row.Class), 1, static (_, count) => count + 1);
             return (RowResult.Unmapped, name, null);
         }
 
-        if (row.Repeated)
+        if (census.JudgeHasher(row) is { } unseen)
         {
-            return (RowResult.Refused, name, "the table has several rows of this state");
+            return (unseen.Result, name, unseen.Reason);
         }
 
-        if (row.Payload is null)
+        var (owner, problem) = StateMappings.Choose(owners);
+        return (FindFlaw(row) ?? problem ?? census.FindDoubt(row, owner!)) is { } reason
+            ? (RowResult.Refused, name, reason)
+            : await CopyAsync(row, owner!.Grain!.Value, cancellationToken);
+    }
+
+    private static string? FindFlaw(StockRow row) => row switch
+    {
+        { Repeated: true } => "the table has several rows of this state",
+        { Payload: null } =>
+            $"it is in the column {row.OtherColumn}, which Orleans 7 and later do not read. If the storage's " +
+            "serializer is JSON, copy it to PayloadBinary first, as UTF-8",
+        _ when row.State.Contains('`', StringComparison.Ordinal) =>
+            "Orleans has shortened the name of this state, because it has a backtick. Copy it with IGrainStateMover",
+        _ => null,
+    };
+
+    /// <summary>An earlier import may have copied a state that its grain has cleared in the table since.</summary>
+    /// <returns>Null if the register has no state.</returns>
+    private async Task<(RowResult Result, string? Reason)?> RemoveAsync(
+        GrainStateKey key, CancellationToken cancellationToken)
+    {
+        var outcome = await registers.GetAsync(key.Register, cancellationToken);
+        if (!(outcome as Outcome.Applied ?? throw StateWrites.Failure(key.Register, outcome)).Current.Exists)
         {
-            return (
-                RowResult.Refused,
-                name,
-                $"it is in the column {row.OtherColumn}, which Orleans 7 and later do not read. If the storage's " +
-                "serializer is JSON, copy it to PayloadBinary first, as UTF-8");
+            return null;
         }
 
-        var (grain, problem) = mappings.Find(row);
-        if (grain is null)
-        {
-            return (RowResult.Refused, name, problem);
-        }
+        var marker = GrainStateRecord.EncodeCleared(key.FullName);
+        var (result, reason, _) = await StateWrites.WriteAsync(
+            registers, key.Register, marker, settings.DryRun, now => Compare(key, null, now), cancellationToken);
+        return result is RowResult.Same or RowResult.Created ? null : (result, reason);
+    }
 
-        var key = GrainStateKey.Of(settings.KeyPrefix, row.ServiceId, grain.Value, row.State);
-        var record = new GrainStateRecord(Cleared: false, key.FullName, row.Payload);
-        var bytes = record.Encode();
-        var forgotten = new MoveSubject(row.ServiceId, "", settings.KeyPrefix).ForgottenKeyOf(grain.Value).Register;
+    private async Task<(RowResult Result, string Name, string? Reason)> CopyAsync(
+        StockRow row, GrainId grain, CancellationToken cancellationToken)
+    {
+        var key = GrainStateKey.Of(settings.KeyPrefix, row.ServiceId, grain, row.State);
+        var bytes = new GrainStateRecord(Cleared: false, key.FullName, row.Payload).Encode();
+        var forgotten = new MoveSubject(row.ServiceId, "", settings.KeyPrefix).ForgottenKeyOf(grain).Register;
         if (await IsForgottenAsync(forgotten, cancellationToken))
         {
             return (RowResult.Cleared, key.Register.Text, null);
+        }
+
+        if (settings.WasErased(new(row.ServiceId, grain.Type, grain.Key), row.Modified))
+        {
+            return (RowResult.Refused, key.Register.Text, Erased);
         }
 
         if (bytes.Length > settings.ValueBytesMax)
@@ -139,7 +187,8 @@ internal sealed class StateImport(
             return (RowResult.Refused, key.Register.Text, limit);
         }
 
-        var (result, reason, copy) = await WriteAsync(key, record, bytes, cancellationToken);
+        var (result, reason, copy) = await StateWrites.WriteAsync(
+            registers, key.Register, bytes, settings.DryRun, now => Compare(key, row.Payload, now), cancellationToken);
         if (copy is { } own && !settings.DryRun && await IsForgottenAsync(forgotten, cancellationToken))
         {
             await ClearAsync(key, own, cancellationToken); // It was forgotten between the first look and the copy.
@@ -161,7 +210,7 @@ internal sealed class StateImport(
                 return;
             }
 
-            if (tries == TriesMax)
+            if (tries == StateWrites.TriesMax)
             {
                 throw registers.ToException(key.Register, outcome);
             }
@@ -172,67 +221,11 @@ internal sealed class StateImport(
         settings.IsMoving && await registers.GetAsync(marker, cancellationToken) switch
         {
             Outcome.Applied read => read.Current.Exists,
-            var failed => throw Failure(new(marker, FullName: null), failed),
+            var failed => throw StateWrites.Failure(marker, failed),
         };
 
-    /// <returns>Also the ETag of the register, if its value is or may be a copy that this call has made.</returns>
-    private async Task<(RowResult Result, string? Reason, ETag? Copy)> WriteAsync(
-        GrainStateKey key, GrainStateRecord record, byte[] bytes, CancellationToken cancellationToken)
-    {
-        var isInDoubt = false;
-        for (var tries = 1; ; tries++)
-        {
-            // After an unknown outcome, repeat the attempt. If the state was written after all, it is found and is the
-            // same.
-            var outcome = await StateWrites.CreateAsync(
-                registers, key.Register, bytes, settings.DryRun, cancellationToken);
-            var judged = Judge(key, record, outcome);
-            if (judged?.Result == RowResult.Overwritten && outcome is Outcome.Refused { Current.ETag: var seen })
-            {
-                outcome = await LargeValues.WriteAsync(registers, key.Register, seen, bytes, cancellationToken);
-                judged = outcome switch
-                {
-                    Outcome.Applied => judged,
-                    Outcome.Refused => (RowResult.Conflict, OthersChangeIt),
-                    _ => null,
-                };
-            }
-
-            if (judged is { } known)
-            {
-                ETag? copy = outcome switch
-                {
-                    Outcome.Applied applied => applied.ETag,
-                    Outcome.Refused { Current: var found } when isInDoubt && found.Payload.Span.SequenceEqual(bytes) =>
-                        found.ETag,
-                    _ => null,
-                };
-                return (known.Result, known.Reason, copy);
-            }
-
-            isInDoubt |= outcome is Outcome.Unknown;
-            if (tries == TriesMax)
-            {
-                // From a distance, every attempt may lose to a grain that writes constantly.
-                return outcome is Outcome.Unavailable { WasOutbid: true, Unreadable: false } && !isInDoubt
-                    ? (RowResult.Conflict, OthersChangeIt, null)
-                    : throw Failure(key, outcome);
-            }
-        }
-    }
-
-    /// <summary>Converts an outcome into the result of the row; null if the outcome is not known.</summary>
-    private (RowResult Result, string? Reason)? Judge(GrainStateKey key, GrainStateRecord record, Outcome outcome) =>
-        outcome switch
-        {
-            Outcome.Applied { Current.Exists: true } read when settings.DryRun => Compare(key, record, read.Current),
-            Outcome.Applied => (RowResult.Created, null),
-            Outcome.Refused { Reason: RefusalReason.Exists } refused => Compare(key, record, refused.Current),
-            Outcome.Unavailable or Outcome.Unknown => null,
-            _ => throw registers.ToException(key.Register, outcome),
-        };
-
-    private (RowResult Result, string? Reason) Compare(GrainStateKey key, GrainStateRecord record, Snapshot current)
+    /// <summary>Compares a register with the payload of its row, which is null for a cleared state.</summary>
+    private (RowResult Result, string? Reason) Compare(GrainStateKey key, byte[]? payload, Snapshot current)
     {
         GrainStateRecord stored;
         try
@@ -244,20 +237,10 @@ internal sealed class StateImport(
             return (RowResult.Conflict, "it contains something other than a grain state"); // Never overwritten.
         }
 
-        var isSame = !stored.Cleared && stored.Payload.Span.SequenceEqual(record.Payload.Span);
+        var isSame = payload is null ? stored.Cleared : !stored.Cleared && stored.Payload.Span.SequenceEqual(payload);
         return isSame || settings.IsMoving ? (RowResult.Same, null)
             : settings.Overwrite ? (RowResult.Overwritten, null)
             : stored.Cleared ? (RowResult.Conflict, $"its state was cleared, at ETag {current.ETag}")
             : (RowResult.Conflict, $"it contains another state, at ETag {current.ETag}");
     }
-
-    private static AdminException Failure(GrainStateKey key, Outcome outcome) => outcome switch
-    {
-        Outcome.Unknown unknown => new AdminException(
-            AdminFailure.OutcomeUnknown,
-            $"It is not known whether register '{key.Register}' was written. {unknown.Reason}"),
-        Outcome.Unavailable unavailable => new AdminException(
-            AdminFailure.Unavailable, $"Unavailable: register '{key.Register}' was not written. {unavailable.Reason}"),
-        _ => throw new System.Diagnostics.UnreachableException(),
-    };
 }

@@ -1,86 +1,66 @@
 namespace CasPaxos.Orleans.Admin;
 
-/// <summary>
-/// Assigns states to grain types. The rows contain neither the type of the grain nor the kind of its key.
-/// </summary>
-/// <param name="anyHash">True if the rows were written with another hasher than Orleans' default.</param>
-internal sealed class StateMappings(bool anyHash)
+/// <summary>A grain that a row may belong to.</summary>
+internal sealed record RowOwner(StateMapping Mapping, KeyMatch Match)
 {
-    private static readonly Dictionary<string, KeyKind> Kinds = new(StringComparer.Ordinal)
-    {
-        ["string"] = KeyKind.String,
-        ["string-lower"] = KeyKind.StringLower,
-        ["string-upper"] = KeyKind.StringUpper,
-        ["integer"] = KeyKind.Integer,
-        ["integer+string"] = KeyKind.IntegerAndString,
-        ["guid"] = KeyKind.Guid,
-        ["guid+string"] = KeyKind.GuidAndString,
-    };
+    /// <summary>Null unless the row has exactly one key of the mapping's kind.</summary>
+    public GrainId? Grain =>
+        Match is KeyMatch.Fits fits ? GrainId.Create(GrainType.Create(Mapping.Type), fits.Key) : null;
+}
 
-    private readonly Dictionary<string, List<(GrainType Type, KeyKind Kind)>> _grains = new(StringComparer.Ordinal);
+/// <summary>Assigns rows to grain types, by their state, their key and the class of their payload.</summary>
+/// <param name="mappings">What the operator has said.</param>
+/// <param name="anyHash">True to accept rows whose hashes are not of one of Orleans' hashers.</param>
+internal sealed class StateMappings(IReadOnlyList<StateMapping> mappings, bool anyHash)
+{
+    private readonly ILookup<string, StateMapping> _byState =
+        mappings.ToLookup(static mapping => mapping.State, StringComparer.Ordinal);
+
+    public IReadOnlyList<StateMapping> All => mappings;
+
+    public bool AnyHash => anyHash;
 
     /// <summary>The names of the states.</summary>
-    public IEnumerable<string> States => _grains.Keys;
+    public IEnumerable<string> States => _byState.Select(static group => group.Key);
 
-    /// <summary>Reads the mappings, each as <c>NAME=GRAINTYPE:KEYKIND</c>.</summary>
     /// <exception cref="AdminException">A mapping is malformed, or contradicts another one.</exception>
-    public static StateMappings Parse(IReadOnlyCollection<string> texts, bool anyHash)
+    public static StateMappings Parse(IEnumerable<string> texts, bool anyHash)
     {
-        var mappings = new StateMappings(anyHash);
-        foreach (var text in texts)
-        {
-            var colon = text.LastIndexOf(':');
-            var equals = colon < 0 ? -1 : text.LastIndexOf('=', colon);
-            if (equals < 1 || colon < equals + 2 || !Kinds.TryGetValue(text[(colon + 1)..], out var kind))
-            {
-                throw AdminException.Invalid(
-                    $"'{text}' is not NAME=GRAINTYPE:KEYKIND, such as cart=basket:string. KEYKIND must be one of " +
-                    $"{string.Join(", ", Kinds.Keys)}.");
-            }
-
-            if (!mappings.Add(text[..equals], GrainType.Create(text[(equals + 1)..colon]), kind))
-            {
-                throw AdminException.Invalid(
-                    $"State '{text[..equals]}' has two grain types with keys of kind {text[(colon + 1)..]}. The " +
-                    "rows do not show which of them they belong to.");
-            }
-        }
-
-        return texts.Count > 0 ? mappings : throw AdminException.Invalid(
-            "Name the grain types of the states: --state NAME=GRAINTYPE:KEYKIND, such as cart=basket:string.");
+        List<StateMapping> all = [.. texts.Select(StateMapping.Parse).Distinct()];
+        var twice = all.GroupBy(static one => (one.State, one.Kind, Class: one.Class ?? StateMapping.AnyClass))
+            .FirstOrDefault(static group => group.Count() > 1);
+        return twice is null ? new(all, anyHash) : throw AdminException.Invalid(
+            $"State '{ShellText.Escape(twice.Key.State)}' has two grain types with the same kind of keys. Add the " +
+            "class of the state to each, such as state=order:guid:Order and state=customer:guid:Customer.");
     }
 
-    /// <summary>True if a mapping names this state.</summary>
-    public bool Contains(string state) => _grains.ContainsKey(state);
-
-    /// <summary>Returns the grain of a row. If it is not certain, returns null and the reason.</summary>
-    public (GrainId? Grain, string? Problem) Find(StockRow row)
+    /// <summary>Compares a row with each mapping that takes its state and its class. None means unmapped.</summary>
+    public List<RowOwner> Match(StockRow row)
     {
-        var matches = _grains[row.State].ConvertAll(grain => (grain.Type, Match: row.Key.Match(grain.Kind, anyHash)));
-        var possible = matches.FindAll(match => match.Match is not KeyMatch.Differs);
-        return possible switch
+        var hasher = row.FindKeyHasher() ?? (anyHash ? StockHasher.Other : StockHasher.Default);
+        if (StateMapping.FindBuiltIn(row) is { } builtIn)
         {
-            [(var type, KeyMatch.Fits fits)] => (GrainId.Create(type, fits.Key), null),
-            [(_, KeyMatch.CannotTell unclear)] => (null, unclear.Reason),
-            [] => (null, string.Join("; ", matches.Select(match =>
-                $"no key of {match.Type}: {((KeyMatch.Differs)match.Match).Reason}"))),
-            _ => (null, $"it may belong to {string.Join(" or ", possible.Select(match => match.Type))}"),
+            return [Compare(builtIn)];
+        }
+
+        // Nothing shows the class of a cleared state. All types with this key have shared its row.
+        var owners = _byState[row.State].Select(Compare).ToList();
+        var named = owners.FindAll(one => row.IsCleared || (one.Mapping.Class is { } name && row.Class.IsCalled(name)));
+        return row.IsCleared || named.Exists(static one => one.Match is not KeyMatch.Differs) ? named
+            : [.. named, .. owners.Where(static one => one.Mapping.Class is null or StateMapping.AnyClass)];
+
+        RowOwner Compare(StateMapping mapping) => new(mapping, row.Key.Match(mapping.Kind, hasher, mapping.Digits));
+    }
+
+    /// <summary>Returns the only owner with a grain. If that is not certain, returns null and the reason.</summary>
+    public static (RowOwner? Owner, string? Problem) Choose(List<RowOwner> owners) =>
+        owners.FindAll(static one => one.Match is not KeyMatch.Differs) switch
+        {
+            [{ Match: KeyMatch.CannotTell unclear }] => (null, unclear.Reason),
+            [var only] => (only, null),
+            [] => (null, string.Join("; ", owners.Select(static one =>
+                $"no key of {one.Mapping.Type}: {((KeyMatch.Differs)one.Match).Reason}"))),
+            var several =>
+                (null, $"it may belong to {string.Join(" or ", several.Select(static one => one.Mapping.Type))}"),
         };
-    }
-
-    private bool Add(string state, GrainType type, KeyKind kind)
-    {
-        if (!_grains.TryGetValue(state, out var grains))
-        {
-            _grains.Add(state, grains = []);
-        }
-
-        if (grains.Exists(grain => grain.Kind == kind))
-        {
-            return false;
-        }
-
-        grains.Add((type, kind));
-        return true;
-    }
 }

@@ -5,11 +5,86 @@ using CasPaxos.Roots;
 
 namespace CasPaxos.Orleans.Admin;
 
-/// <summary>Creates the registers of imported states, whether the new or the present state is in parts.</summary>
+/// <summary>Writes the registers of imported rows, whether the new or the present value is in parts.</summary>
 internal static class StateWrites
 {
+    public const int TriesMax = 3;
+
+    private const string OthersChangeIt = "others are changing it";
+
+    /// <param name="registers">The cluster.</param>
+    /// <param name="key">The register.</param>
+    /// <param name="value">Its new value.</param>
+    /// <param name="isDryRun">True to change nothing.</param>
+    /// <param name="compare">Judges a present value. It is replaced if the result says so.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <returns>Also the ETag of the register, if its value is or may be a copy that this call has made.</returns>
+    public static async Task<(RowResult Result, string? Reason, ETag? Copy)> WriteAsync(
+        IRegisterClient registers,
+        RegisterKey key,
+        byte[] value,
+        bool isDryRun,
+        Func<Snapshot, (RowResult Result, string? Reason)> compare,
+        CancellationToken cancellationToken)
+    {
+        var isInDoubt = false;
+        for (var tries = 1; ; tries++)
+        {
+            // After an unknown outcome, repeat the attempt. If the value was written after all, it is found.
+            var outcome = await CreateAsync(registers, key, value, isDryRun, cancellationToken);
+            (RowResult Result, string? Reason)? judged = outcome switch
+            {
+                Outcome.Applied { Current.Exists: true } read when isDryRun => compare(read.Current),
+                Outcome.Applied => (RowResult.Created, null),
+                Outcome.Refused { Reason: RefusalReason.Exists } refused => compare(refused.Current),
+                Outcome.Unavailable or Outcome.Unknown => null,
+                _ => throw registers.ToException(key, outcome),
+            };
+            if (judged?.Result == RowResult.Overwritten && outcome is Outcome.Refused { Current.ETag: var seen })
+            {
+                outcome = await LargeValues.WriteAsync(registers, key, seen, value, cancellationToken);
+                judged = outcome switch
+                {
+                    Outcome.Applied => judged,
+                    Outcome.Refused => (RowResult.Conflict, OthersChangeIt),
+                    _ => null,
+                };
+            }
+
+            if (judged is { } known)
+            {
+                ETag? copy = outcome switch
+                {
+                    Outcome.Applied applied => applied.ETag,
+                    Outcome.Refused { Current: var found } when isInDoubt && found.Payload.Span.SequenceEqual(value) =>
+                        found.ETag,
+                    _ => null,
+                };
+                return (known.Result, known.Reason, copy);
+            }
+
+            isInDoubt |= outcome is Outcome.Unknown;
+            if (tries == TriesMax)
+            {
+                // From a distance, every attempt may lose to a grain that writes constantly.
+                return outcome is Outcome.Unavailable { WasOutbid: true, Unreadable: false } && !isInDoubt
+                    ? (RowResult.Conflict, OthersChangeIt, null)
+                    : throw Failure(key, outcome);
+            }
+        }
+    }
+
+    public static AdminException Failure(RegisterKey key, Outcome outcome) => outcome switch
+    {
+        Outcome.Unknown unknown => new AdminException(
+            AdminFailure.OutcomeUnknown, $"It is not known whether register '{key}' was written. {unknown.Reason}"),
+        Outcome.Unavailable unavailable => new AdminException(
+            AdminFailure.Unavailable, $"Unavailable: register '{key}' was not written. {unavailable.Reason}"),
+        _ => throw new System.Diagnostics.UnreachableException(),
+    };
+
     /// <summary>Returns the outcome of a creation, or of a read in a dry run, with the whole present value.</summary>
-    public static async Task<Outcome> CreateAsync(
+    private static async Task<Outcome> CreateAsync(
         IRegisterClient registers, RegisterKey key, byte[] value, bool isDryRun, CancellationToken cancellationToken)
     {
         var readsFirst = isDryRun || value.Length > LargeValues.InlineBytes;

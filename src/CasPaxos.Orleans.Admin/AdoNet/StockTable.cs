@@ -23,12 +23,30 @@ internal sealed record StockRow(
     string? OtherColumn = null,
     bool Repeated = false)
 {
+    /// <summary>The hash of <see cref="State"/>.</summary>
+    public int StateHash { get; init; }
+
+    /// <summary>The time of the last write.</summary>
+    public DateTimeOffset Modified { get; init; }
+
+    /// <summary>The hasher that the storage had at that time.</summary>
+    public StockHasher Hasher => StockHash.Identify(State, StateHash);
+
+    public PayloadClass Class => field ??= PayloadClass.Of(Payload);
+
     /// <summary>True if the state was cleared.</summary>
     public bool IsCleared => Payload is null && OtherColumn is null;
 
-    /// <summary>True if both rows have the same state of the same grain.</summary>
+    /// <summary>True if both rows have the same state of the same grain, by the same hasher.</summary>
     public bool IsSameAs(StockRow other) =>
-        (ServiceId, State, Key) == (other.ServiceId, other.State, other.Key);
+        (ServiceId, State, StateHash, Key) == (other.ServiceId, other.State, other.StateHash, other.Key);
+
+    /// <summary>Returns the one of Orleans' hashers that has given the key its hash; null for none.</summary>
+    public StockHasher? FindKeyHasher() =>
+        (Hasher == StockHasher.Orleans3 ? StockHasher.Orleans3 : StockHasher.Default) is var known
+        && Key.HasHashOf(known)
+            ? known
+            : null;
 }
 
 /// <summary>The table of Orleans' ADO.NET storage on PostgreSQL. See also <see cref="HashedStockTable"/>.</summary>
@@ -69,7 +87,7 @@ internal sealed class StockTable(NpgsqlDataSource source, string? serviceId)
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var otherColumn = await FindOtherColumnsAsync(cancellationToken);
-        (StockRow Row, int TypeHash, NpgsqlTid Place)? last = null;
+        (StockRow Row, NpgsqlTid Place)? last = null;
         int count;
         do
         {
@@ -87,8 +105,12 @@ internal sealed class StockTable(NpgsqlDataSource source, string? serviceId)
                 var other = payload is null && !await reader.IsDBNullAsync(9, cancellationToken)
                     ? reader.GetString(9)
                     : null;
-                var row = new StockRow(reader.GetString(5), reader.GetString(6), key, payload, other);
-                last = (row with { Payload = null }, reader.GetInt32(4), reader.GetFieldValue<NpgsqlTid>(7));
+                var row = new StockRow(reader.GetString(5), reader.GetString(6), key, payload, other)
+                {
+                    StateHash = reader.GetInt32(4),
+                    Modified = DateTime.SpecifyKind(reader.GetDateTime(10), DateTimeKind.Utc),
+                };
+                last = (row with { Payload = null }, reader.GetFieldValue<NpgsqlTid>(7));
                 count++;
                 yield return row;
             }
@@ -119,7 +141,7 @@ internal sealed class StockTable(NpgsqlDataSource source, string? serviceId)
         return cases.Count == 0 ? "NULL::text" : $"CASE {string.Join(' ', cases)} END";
     }
 
-    private NpgsqlCommand PageCommand((StockRow Row, int TypeHash, NpgsqlTid Place)? after, string otherColumn)
+    private NpgsqlCommand PageCommand((StockRow Row, NpgsqlTid Place)? after, string otherColumn)
     {
         var command = source.CreateCommand();
         var conditions = new List<string> { "true" };
@@ -129,12 +151,12 @@ internal sealed class StockTable(NpgsqlDataSource source, string? serviceId)
             command.Parameters.AddWithValue("only", serviceId);
         }
 
-        if (after is var (row, typeHash, place))
+        if (after is var (row, place))
         {
             conditions.Add(
                 $"({Order}) > (@hash, @typehash, @n0, @n1, @service, @state, @extension, @noextension, @place)");
             command.Parameters.AddWithValue("hash", row.Key.Hash);
-            command.Parameters.AddWithValue("typehash", typeHash);
+            command.Parameters.AddWithValue("typehash", row.StateHash);
             command.Parameters.AddWithValue("n0", row.Key.N0);
             command.Parameters.AddWithValue("n1", row.Key.N1);
             command.Parameters.AddWithValue("service", row.ServiceId);
@@ -147,7 +169,7 @@ internal sealed class StockTable(NpgsqlDataSource source, string? serviceId)
         command.CommandText =
             $"""
             SELECT grainidn0, grainidn1, grainidextensionstring, grainidhash, graintypehash, serviceid, graintypestring,
-                   ctid, payloadbinary, {otherColumn}
+                   ctid, payloadbinary, {otherColumn}, modifiedon
               FROM orleansstorage
              WHERE {string.Join(" AND ", conditions)}
              ORDER BY {Order}

@@ -17,7 +17,7 @@ public sealed partial class SqlServerModelTests
         CREATE TABLE OrleansStorage (
             GrainIdHash INT, GrainTypeHash INT, GrainIdN0 BIGINT, GrainIdN1 BIGINT,
             GrainIdExtensionString NVARCHAR(512), GrainTypeString NVARCHAR(512), ServiceId NVARCHAR(150),
-            PayloadBinary VARBINARY(MAX), PayloadJson NVARCHAR(MAX), PayloadXml XML)
+            PayloadBinary VARBINARY(MAX), PayloadJson NVARCHAR(MAX), PayloadXml XML, ModifiedOn DATETIME2(3))
         """;
 
     private static readonly string[] Numbers = ["generation", "known", "mark", "most", "next", "through", "s"];
@@ -37,7 +37,7 @@ public sealed partial class SqlServerModelTests
                       from query in new[] { table.Sizes, table.Page([]), table.Page(["PayloadJson", "PayloadXml"]) }
                       select query;
 
-        Assert.All(Build(queries.Append(HashedStockTable.Columns)), Assert.Fail);
+        Assert.All(Build([.. queries, HashedStockTable.Columns, HashedStockTable.Services]), Assert.Fail);
     }
 
     [Theory]

@@ -102,7 +102,7 @@ public sealed class ImportTests(PostgresFixture postgres, AdoNetSource source) :
         Need();
 
         var texts = await ImportAsync("refused", ["--state", "text=textnote:string", "--skip-unmapped"]);
-        var lower = await ImportAsync("refused", ["--state", "text=textnote:string-lower", "--skip-unmapped"]);
+        var lower = await ImportAsync("refused", ["--state", "text=textnote:string-lower/1", "--skip-unmapped"]);
         var guids = await ImportAsync("refused", ["--state", "text=guidnote:guid", "--state", "note=n:integer+string"]);
 
         var refused = Rows(texts, "refused").ToList();
@@ -154,7 +154,7 @@ public sealed class ImportTests(PostgresFixture postgres, AdoNetSource source) :
         Assert.Equal(texts, failed.Json.GetProperty("unmappedStates").GetProperty("text").GetInt32());
         Assert.Contains("There is no row of state 'nothing'.", failed.Errors);
         Assert.Equal((0, texts, 18), (skipped.ExitCode, Count(skipped, "unmapped"), Count(skipped, "same")));
-        Assert.Equal((0, 0), (other.ExitCode, Count(other, "read")));
+        Assert.Equal((2, 0), (other.ExitCode, Count(other, "read")));
     }
 
     [SkippableFact]

@@ -104,6 +104,22 @@ public sealed class StateImportTests
         Assert.Equal(1, import.Count(RowResult.Same));
     }
 
+    [Fact]
+    public async Task A_state_that_was_cleared_in_the_table_after_an_earlier_import_is_cleared()
+    {
+        var stale = new Snapshot(new ETag(Guid.NewGuid(), 1), new byte[] { 1, 0, 7 });
+        Change? last = null;
+        var registers = new Registers(
+            _ => new Outcome.Applied(stale.ETag, stale),
+            _ => new Outcome.Refused(RefusalReason.Exists, stale),
+            change => FindMarker(last = change));
+
+        var import = await RunAsync(registers, isCleared: true);
+
+        Assert.Equal(stale.ETag, Assert.IsType<Change.CompareAndSwap>(last).Expected);
+        Assert.Equal(1, import.Count(RowResult.Overwritten));
+    }
+
     private static Outcome.Unknown Lose(Change change) =>
         new Outcome.Unknown(new OperationId(Guid.NewGuid()), ETag.Absent, "lost");
 
@@ -115,22 +131,24 @@ public sealed class StateImportTests
         return new Outcome.Applied(marker.ETag, marker);
     }
 
-    private static async Task<StateImport> RunAsync(Registers registers, bool isMoving = false)
+    private static async Task<StateImport> RunAsync(Registers registers, bool isMoving = false, bool isCleared = false)
     {
         var mappings = StateMappings.Parse(["note=n:integer"], anyHash: false);
-        var import = new StateImport(registers, mappings, Settings with { IsMoving = isMoving }, (_, _, _) => { });
-        await import.RunAsync(Rows(), CancellationToken.None);
+        var census = new TableCensus(mappings, HasherChoice.Parse([]));
+        var import = new StateImport(
+            registers, mappings, census, Settings with { IsMoving = isMoving }, (_, _, _) => { });
+        await import.RunAsync(Rows(isCleared), CancellationToken.None);
         return import;
     }
 
-    private static async IAsyncEnumerable<StockRow> Rows()
+    private static async IAsyncEnumerable<StockRow> Rows(bool isCleared)
     {
         await Task.Yield();
-        yield return new StockRow("s", "note", StockKey.Of(IdSpan.Create("5")), [42]);
+        yield return new StockRow("s", "note", StockKey.Of(IdSpan.Create("5")), isCleared ? null : [42]);
     }
 
     /// <summary>Gives the answers that the test has set, in that order.</summary>
-    private sealed class Registers(params Func<Change, Outcome>[] answers) : IRegisterClient
+    internal sealed class Registers(params Func<Change, Outcome>[] answers) : IRegisterClient
     {
         private int _next;
 

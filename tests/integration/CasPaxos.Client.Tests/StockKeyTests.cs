@@ -14,12 +14,12 @@ public sealed class StockKeyTests
     [Theory]
     [MemberData(nameof(Texts))]
     public void A_text_that_is_kept_is_found(string text) =>
-        Assert.Equal(new KeyMatch.Fits(IdSpan.Create(text)), Stored(text).Match(KeyKind.String, anyHash: false));
+        Assert.Equal(new KeyMatch.Fits(IdSpan.Create(text)), Stored(text).Match(KeyKind.String, StockHasher.Default));
 
     [Theory]
     [MemberData(nameof(Lossy))]
     public void A_text_that_is_not_kept_is_not_guessed(string text) =>
-        Assert.IsType<KeyMatch.CannotTell>(Stored(text).Match(KeyKind.String, anyHash: false));
+        Assert.IsType<KeyMatch.CannotTell>(Stored(text).Match(KeyKind.String, StockHasher.Default));
 
     [Theory]
     [InlineData("5", KeyKind.Integer)]
@@ -31,10 +31,10 @@ public sealed class StockKeyTests
     {
         KeyKind[] numbers = [KeyKind.Integer, KeyKind.IntegerAndString, KeyKind.Guid, KeyKind.GuidAndString];
 
-        var fitting = numbers.Where(other => Stored(key).Match(other, anyHash: false) is KeyMatch.Fits);
+        var fitting = numbers.Where(other => Stored(key).Match(other, StockHasher.Default) is KeyMatch.Fits);
 
         Assert.Equal([kind], fitting);
-        Assert.Equal(new KeyMatch.Fits(IdSpan.Create(key)), Stored(key).Match(kind, anyHash: false));
+        Assert.Equal(new KeyMatch.Fits(IdSpan.Create(key)), Stored(key).Match(kind, StockHasher.Default));
     }
 
     [Theory]
@@ -47,10 +47,10 @@ public sealed class StockKeyTests
     {
         var stored = Stored(key) with { Hash = 7 };
 
-        Assert.IsType<KeyMatch.Differs>(stored.Match(KeyKind.String, anyHash: false));
+        Assert.IsType<KeyMatch.Differs>(stored.Match(KeyKind.String, StockHasher.Default));
         Assert.Equal(
             text is null ? null : new KeyMatch.Fits(IdSpan.Create(text)),
-            stored.Match(KeyKind.String, anyHash: true) as KeyMatch.Fits);
+            stored.Match(KeyKind.String, StockHasher.Other) as KeyMatch.Fits);
     }
 
     [Theory]
@@ -65,14 +65,27 @@ public sealed class StockKeyTests
     {
         var stored = Stored(key);
 
-        Assert.Equal(new KeyMatch.Fits(IdSpan.Create(lower)), stored.Match(KeyKind.StringLower, anyHash: false));
-        Assert.Equal(new KeyMatch.Fits(IdSpan.Create(upper)), stored.Match(KeyKind.StringUpper, anyHash: false));
+        Assert.Equal(new KeyMatch.Fits(IdSpan.Create(lower)), Match(KeyKind.StringLower));
+        Assert.Equal(new KeyMatch.Fits(IdSpan.Create(upper)), Match(KeyKind.StringUpper));
         Assert.Equal(Stored(lower), stored); // The same row.
+
+        KeyMatch Match(KeyKind kind) => stored.Match(kind, StockHasher.Default, digits: 1);
     }
+
+    [Theory]
+    [InlineData("01234", KeyKind.StringLower, null, false)]
+    [InlineData("01234", KeyKind.String, 5, true)]
+    [InlineData("123456+x", KeyKind.String, 5, true)]
+    [InlineData("00ada+X", KeyKind.StringLower, 5, true)]
+    [InlineData("00ada", KeyKind.String, 5, false)]
+    internal void A_text_that_looks_like_a_number_needs_its_width(string key, KeyKind kind, int? digits, bool fits) =>
+        Assert.Equal(
+            fits ? new KeyMatch.Fits(IdSpan.Create(key)) : null,
+            Stored(key).Match(kind, StockHasher.Default, digits) as KeyMatch.Fits);
 
     [Fact]
     public void A_blank_extension_is_of_no_compound_key() =>
-        Assert.IsType<KeyMatch.Differs>(Stored("5+ ").Match(KeyKind.IntegerAndString, anyHash: false));
+        Assert.IsType<KeyMatch.Differs>(Stored("5+ ").Match(KeyKind.IntegerAndString, StockHasher.Default));
 
     private static StockKey Stored(string key) => StockKey.Of(IdSpan.Create(key));
 }

@@ -92,7 +92,7 @@ public sealed class UsageTests
     [InlineData("1 or more", "list", "--limit", "0")]
     [InlineData("put", "bench", "--operation", "drop")]
     [InlineData("--concurrency must be 1", "bench", "--concurrency", "0")]
-    [InlineData("Name the grain types", "import-adonet")]
+    [InlineData("default, orleans3 or other", "import-adonet", "--hasher", "jenkins")]
     [InlineData("as cart=basket:string", "import-adonet", "--state", "cart=basket:text")]
     [InlineData("as cart=basket:string", "import-adonet", "--state", "cart=:string")]
     [InlineData("has two grain types", "import-adonet", "--state", "a=b:guid", "--state", "a=c:guid")]

@@ -124,7 +124,7 @@ public sealed class WindowsOperatorTests : IDisposable
             caspaxos mirror-adonet --to "$database" --service-id default >mirror 2>&1 & await Current mirror
             export CASPAXOS_DIRECT=$database
             try 0 replica init; try 0 '' migrate
-            try 2 '1 created.*1 unmapped' import-adonet --from "$database" --state visits=visitor:string
+            try 0 '2 created.*0 unmapped' import-adonet --from "$database" --state visits=visitor:string
             try 0 Jürgen sql 'select grain_key from states'
             """);
     }

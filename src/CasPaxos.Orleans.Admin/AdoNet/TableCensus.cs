@@ -1,0 +1,97 @@
+namespace CasPaxos.Orleans.Admin;
+
+/// <summary>
+/// What only all rows together show: a change of the hasher, and grain types that share the name of a state. So an
+/// import reads the table once before it writes.
+/// </summary>
+internal sealed class TableCensus(StateMappings mappings, HasherChoice hashers)
+{
+    private const int NamedMax = 5;
+
+    /// <summary>For each state, its hashers by the hash that they have given to its name.</summary>
+    private readonly Dictionary<(string Service, string State), Dictionary<int, StockHasher>> _hashers = [];
+
+    private readonly Dictionary<(string Service, StateMapping Mapping), HashSet<PayloadClass>> _classes = [];
+    private readonly HashSet<string> _changedServices = new(StringComparer.Ordinal);
+
+    /// <summary>Only with unchecked hashes can rows that lie far apart belong to one grain.</summary>
+    private readonly Dictionary<(string Service, string State, int StateHash, GrainId Grain), int> _rowsOfGrain = [];
+
+    private long _read;
+
+    /// <summary>The number of rows so far.</summary>
+    public long Read => Interlocked.Read(ref _read);
+
+    /// <summary>The states that have rows.</summary>
+    public IEnumerable<(string Service, string State)> States => _hashers.Keys;
+
+    /// <summary>The mappings that take rows, with the service of these rows.</summary>
+    public IEnumerable<(string Service, StateMapping Mapping)> Used => _classes.Keys;
+
+    public async Task ReadAsync(IAsyncEnumerable<StockRow> rows)
+    {
+        await foreach (var row in rows)
+        {
+            Add(row);
+        }
+    }
+
+    /// <summary>Returns null if the grains of the source see a row.</summary>
+    public (RowResult Result, string? Reason)? JudgeHasher(StockRow row)
+    {
+        // A dry run reads the table of a running application, so there may be new rows.
+        var found = _hashers.GetValueOrDefault((row.ServiceId, row.State))?.Values.ToList() ?? [row.Hasher];
+        return hashers.Judge(row, found, _changedServices.Contains(row.ServiceId));
+    }
+
+    /// <summary>Says why the other rows put the owner of a row in doubt; null if they do not.</summary>
+    public string? FindDoubt(StockRow row, RowOwner owner)
+    {
+        if (_rowsOfGrain.GetValueOrDefault((row.ServiceId, row.State, row.StateHash, owner.Grain!.Value)) > 1)
+        {
+            return "the table has several rows of this state, with different hashes";
+        }
+
+        var mapping = owner.Mapping;
+        if (mapping.Class == StateMapping.AnyClass
+            || _classes.GetValueOrDefault((row.ServiceId, mapping)) is not { Count: > 1 } classes)
+        {
+            return null;
+        }
+
+        var names = classes.Select(static one => $"{one}").Order(StringComparer.Ordinal).ToList();
+        var example = mapping with { Class = classes.First(static one => one != PayloadClass.None).FullName };
+        return $"such rows have {names.Count} classes, and so may belong to several grain types: " +
+            $"{string.Join(", ", names.Take(NamedMax))}. Give each class its grain type, in the form " +
+            $"{example with { Type = "GRAINTYPE" }}. If all belong to one, write " +
+            $"{mapping with { Class = StateMapping.AnyClass }}";
+    }
+
+    private void Add(StockRow row)
+    {
+        Interlocked.Increment(ref _read);
+        _hashers.TryAdd((row.ServiceId, row.State), []);
+        var ofState = _hashers[(row.ServiceId, row.State)];
+        if (ofState.TryAdd(row.StateHash, row.Hasher) && ofState.Count > 1)
+        {
+            _changedServices.Add(row.ServiceId);
+        }
+
+        if (mappings.Match(row) is not [_, ..] owners || StateMappings.Choose(owners).Owner is not { } owner)
+        {
+            return;
+        }
+
+        if (mappings.AnyHash)
+        {
+            var grain = (row.ServiceId, row.State, row.StateHash, owner.Grain!.Value);
+            _rowsOfGrain[grain] = _rowsOfGrain.GetValueOrDefault(grain) + 1;
+        }
+
+        if (row.Payload is not null)
+        {
+            _classes.TryAdd((row.ServiceId, owner.Mapping), []);
+            _classes[(row.ServiceId, owner.Mapping)].Add(row.Class);
+        }
+    }
+}
