@@ -1,5 +1,4 @@
 using System.Data.Common;
-using System.Runtime.CompilerServices;
 using CasPaxos.AdoNet;
 using CasPaxos.Postgres;
 using CasPaxos.Registers.Databases;
@@ -7,7 +6,7 @@ using Npgsql;
 
 namespace CasPaxos.Client;
 
-/// <summary>The database with the table of Orleans' ADO.NET storage, of any product.</summary>
+/// <summary>The database with the tables of Orleans' ADO.NET storage and reminders, of any product.</summary>
 internal sealed class ImportSource(DbDataSource database, SqlDialect? dialect) : IAsyncDisposable
 {
     private const string Subject = "The connection string of --from";
@@ -33,27 +32,57 @@ internal sealed class ImportSource(DbDataSource database, SqlDialect? dialect) :
         }
     }
 
-    /// <summary>Reads the rows of one service, or with null those of all.</summary>
-    public IAsyncEnumerable<StockRow> ReadAsync(string? serviceId, CancellationToken cancellationToken) =>
-        dialect is null
-            ? ReadPostgresAsync((NpgsqlDataSource)database, serviceId, cancellationToken)
-            : new HashedStockTable(database, dialect, serviceId).ReadAsync(cancellationToken);
-
-    public ValueTask DisposeAsync() => database.DisposeAsync();
-
-    private static async IAsyncEnumerable<StockRow> ReadPostgresAsync(
-        NpgsqlDataSource source, string? serviceId, [EnumeratorCancellation] CancellationToken cancellationToken)
+    /// <summary>Connects, and returns true if the database has the table of states.</summary>
+    public async Task<bool> HasStatesAsync(CancellationToken cancellationToken)
     {
-        await using (var connection = source.CreateConnection())
+        if (database is NpgsqlDataSource postgres)
         {
+            await using var connection = postgres.CreateConnection();
             await ProductCheck.OpenAsync(connection, cancellationToken);
         }
 
-        await foreach (var row in new StockTable(source, serviceId).ReadAsync(cancellationToken))
+        return await StockReminders.HasTableAsync(database, dialect, "OrleansStorage", cancellationToken);
+    }
+
+    /// <summary>Reads the rows of one service, or with null those of all.</summary>
+    public IAsyncEnumerable<StockRow> ReadAsync(string? serviceId, CancellationToken cancellationToken) =>
+        dialect is null
+            ? new StockTable((NpgsqlDataSource)database, serviceId).ReadAsync(cancellationToken)
+            : new HashedStockTable(database, dialect, serviceId).ReadAsync(cancellationToken);
+
+    /// <summary>Returns the ids of the services that have states.</summary>
+    public async Task<List<string>> ListServicesAsync(CancellationToken cancellationToken)
+    {
+        await using var command = database.CreateCommand(HashedStockTable.Services);
+        await using var reader = await command.ExecuteReaderAsync(cancellationToken);
+        List<string> services = [];
+        while (await reader.ReadAsync(cancellationToken))
         {
-            yield return row;
+            services.Add(HashedStockTable.ToText(reader.GetValue(0)) ?? "");
+        }
+
+        return services;
+    }
+
+    /// <summary>Reads the reminders of one service, or with null those of all. Null if there is no table.</summary>
+    public async Task<List<StockReminder>?> ReadRemindersAsync(string? serviceId, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await StockReminders.HasTableAsync(database, dialect, StockReminders.Table, cancellationToken)
+                ? await StockReminders.ReadAsync(database, serviceId, cancellationToken)
+                : null;
+        }
+        catch (DbException failure)
+        {
+            throw new CommandFailedException(
+                ExitCodes.Failed,
+                $"The reminders cannot be read: {CommandRunner.Causes(failure)}. Give the login SELECT on " +
+                $"{StockReminders.Table}. To import only the states, add --skip-reminders.");
         }
     }
+
+    public ValueTask DisposeAsync() => database.DisposeAsync();
 
     private static DbDataSource Open(DbProviderFactory factory, string text, string driver, string advice)
     {

@@ -167,7 +167,7 @@ internal sealed partial class MaintenanceApi(
         try
         {
             var survey = new ExportSurvey(file, options.Wants, new LogSurvey(), stop);
-            (options, var warning) = await ImportTransactions.PrepareAsync(Client, file, options, stop);
+            (options, var warning) = await FileImport.PrepareAsync(Client, file, options, stop);
             importer = await Importer.CheckAsync(Client, file, survey, options, stop);
             importer.Summary.Warning = warning;
             await foreach (var problem in importer.RunAsync(pace, stop).SelectMany(static page => page))

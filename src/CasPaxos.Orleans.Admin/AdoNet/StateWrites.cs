@@ -84,7 +84,7 @@ internal static class StateWrites
     };
 
     /// <summary>Returns the outcome of a creation, or of a read in a dry run, with the whole present value.</summary>
-    private static async Task<Outcome> CreateAsync(
+    public static async Task<Outcome> CreateAsync(
         IRegisterClient registers, RegisterKey key, byte[] value, bool isDryRun, CancellationToken cancellationToken)
     {
         var readsFirst = isDryRun || value.Length > LargeValues.InlineBytes;

@@ -62,7 +62,7 @@ internal sealed class BuyerGrain : Grain<List<string>>, IBuyerGrain, IRemindable
 
     public async Task FollowAsync()
     {
-        await News.SubscribeAsync(static (int _, StreamSequenceToken _) => Task.CompletedTask);
+        await News.SubscribeAsync(static (int _, StreamSequenceToken? _) => Task.CompletedTask);
         await this.RegisterOrUpdateReminder("it's/due", TimeSpan.FromDays(1), TimeSpan.FromDays(40));
     }
 

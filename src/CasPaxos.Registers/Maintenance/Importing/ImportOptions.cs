@@ -52,6 +52,9 @@ internal sealed record ImportOptions(string By, IReadOnlyList<string> LeftOut)
     /// <summary>Returns the lines to import in place of those of the file.</summary>
     public Func<IEnumerable<ExportLine>, IEnumerable<ExportLine>> Amend { get; init; } = static lines => lines;
 
+    /// <summary>The keys of registers that stay as they are, even if they are absent. They are conflicts.</summary>
+    public IReadOnlySet<string> Withheld { get; init; } = new HashSet<string>();
+
     /// <summary>Returns false if a present value must not be overwritten yet; null if every one may.</summary>
     public Func<RegisterKey, Snapshot, CancellationToken, Task<bool>>? MayReplace { get; init; }
 
