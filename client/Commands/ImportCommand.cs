@@ -134,15 +134,10 @@ internal static class ImportCommand
             service.Registers, serviceId, context.Get(Storage) ?? [], settings, direct.Timeout, context.Token);
         move.RequireSameSerializer(isWaived: context.Get(AnySerializer));
         var check = await MappingCheck.ReadAsync(service.Client, context.Token);
-        var forgotten = (await ForgottenNames.In(service.Client).ReadAsync(context.Token)).Value;
         mappings = check.Resolve(mappings, context.Get(Exact));
-        settings = settings with
-        {
-            IsMoving = move.IsMoving,
-
-            // During a move, markers keep erased grains from returning, however many they are.
-            WasErased = forgotten is null || move.IsMoving ? settings.WasErased : forgotten.ToTest(),
-        };
+        settings = move.IsMoving
+            ? settings with { IsMoving = true }
+            : await AddErasuresAsync(settings, service, context.Token);
         await using var report = new ImportReport(context, settings.DryRun);
         var census = new TableCensus(mappings, hashers);
         var import = new StateImport(service.Registers, mappings, census, settings, report.Row);
@@ -179,6 +174,13 @@ internal static class ImportCommand
 
         return exitCode;
     }
+
+    /// <summary>A move does not need this, because its markers keep erased grains from returning.</summary>
+    private static async Task<ImportSettings> AddErasuresAsync(
+        ImportSettings settings, DirectService service, CancellationToken stop) =>
+        (await ForgottenNames.In(service.Client).ReadAsync(stop)).Value is { } forgotten
+            ? settings with { WasErased = forgotten.ToTest() }
+            : settings;
 
     /// <summary>Reads the tables before anything is written, and returns what there is to import.</summary>
     private static async Task<(IAsyncEnumerable<StockRow> Rows, List<StockReminder> Reminders)> SurveyAsync(

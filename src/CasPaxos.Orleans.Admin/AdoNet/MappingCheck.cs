@@ -13,8 +13,8 @@ internal sealed class MappingCheck(DeclaredKeys keys, DeclaredStates states)
         (await DeclaredKeys.In(registers).ReadAsync(stop)).Value ?? new([]),
         (await DeclaredStates.In(registers).ReadAsync(stop)).Value ?? new([]));
 
-    /// <summary>Refuses a misspelt name of a state, which <c>--skip-unmapped</c> would let pass.</summary>
-    /// <exception cref="AdminException">A state has no rows, and another one is probably meant.</exception>
+    /// <summary>Refuses a misspelt name of a state or a class, which <c>--skip-unmapped</c> would let pass.</summary>
+    /// <exception cref="AdminException">A name has no rows, and another one is probably meant.</exception>
     public static void RequireRows(StateMappings mappings, TableCensus census)
     {
         var present = census.States.Select(static one => one.State).Order(StringComparer.Ordinal).ToList();
@@ -26,6 +26,17 @@ internal sealed class MappingCheck(DeclaredKeys keys, DeclaredStates states)
         {
             throw AdminException.Refuse(
                 $"There is no row of state '{ShellText.Escape(wrong)}'. The table has the states {Quote(others)}.");
+        }
+
+        foreach (var mapping in mappings.All.Where(static one => one.Class is not (null or StateMapping.AnyClass)))
+        {
+            var found = census.Payloads.Where(one => one.State == mapping.State).ToList();
+            if (!found.Exists(one => one.Class.IsCalled(mapping.Class!)) && found.Exists(static one => !one.IsMapped))
+            {
+                throw AdminException.Refuse(
+                    $"No row has the class of --state '{ShellText.Escape($"{mapping}")}'. Correct it, or leave it " +
+                    $"out. This state has {Quote(found.Select(static one => $"{one.Class}").Distinct())}.");
+            }
         }
     }
 

@@ -12,6 +12,7 @@ internal sealed class TableCensus(StateMappings mappings, HasherChoice hashers)
     private readonly Dictionary<(string Service, string State), Dictionary<int, StockHasher>> _hashers = [];
 
     private readonly Dictionary<(string Service, StateMapping Mapping), HashSet<PayloadClass>> _classes = [];
+    private readonly HashSet<(string State, PayloadClass Class, bool IsMapped)> _payloads = [];
     private readonly HashSet<string> _changedServices = new(StringComparer.Ordinal);
 
     /// <summary>Only with unchecked hashes can rows that lie far apart belong to one grain.</summary>
@@ -27,6 +28,9 @@ internal sealed class TableCensus(StateMappings mappings, HasherChoice hashers)
 
     /// <summary>The mappings that take rows, with the service of these rows.</summary>
     public IEnumerable<(string Service, StateMapping Mapping)> Used => _classes.Keys;
+
+    /// <summary>The classes that each state has, and whether a mapping takes their rows.</summary>
+    public IEnumerable<(string State, PayloadClass Class, bool IsMapped)> Payloads => _payloads;
 
     public async Task ReadAsync(IAsyncEnumerable<StockRow> rows)
     {
@@ -77,7 +81,13 @@ internal sealed class TableCensus(StateMappings mappings, HasherChoice hashers)
             _changedServices.Add(row.ServiceId);
         }
 
-        if (mappings.Match(row) is not [_, ..] owners || StateMappings.Choose(owners).Owner is not { } owner)
+        var owners = mappings.Match(row);
+        if (!row.IsCleared)
+        {
+            _payloads.Add((row.State, row.Class, IsMapped: owners is [_, ..]));
+        }
+
+        if (owners is [] || StateMappings.Choose(owners).Owner is not { } owner)
         {
             return;
         }

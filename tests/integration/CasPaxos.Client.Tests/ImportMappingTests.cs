@@ -105,6 +105,7 @@ public sealed class ImportMappingTests
     [InlineData("--key-prefix archive", "past=basket:integer", "1")]
     [InlineData("may also belong to 'customer'", "state=order:guid", $"{Id}1")]
     [InlineData("have the service id 's'", "cart=basket:integer", "1", "former")]
+    [InlineData("No row has the class", "cart=basket:integer:Kart", "1")]
     [InlineData("no row of state 'Cart'", "Cart=basket:integer", "1")]
     public async Task A_mapping_must_fit_the_table_and_the_classes_of_the_silos(
         string? problem, string mapping, string key, string service = "s")
