@@ -20,6 +20,12 @@ public sealed partial class SqlServerModelTests
             PayloadBinary VARBINARY(MAX), PayloadJson NVARCHAR(MAX), PayloadXml XML, ModifiedOn DATETIME2(3))
         """;
 
+    private const string OrleansReminders = """
+        CREATE TABLE OrleansRemindersTable (
+            ServiceId NVARCHAR(150), GrainId VARCHAR(150), ReminderName NVARCHAR(150), StartTime DATETIME2(3),
+            Period BIGINT, GrainHash INT, Version INT)
+        """;
+
     private static readonly string[] Numbers = ["generation", "known", "mark", "most", "next", "through", "s"];
 
     public SqlServerModelTests() => Environment.SetEnvironmentVariable("DACFX_TELEMETRY_OPTOUT", "1");
@@ -36,8 +42,9 @@ public sealed partial class SqlServerModelTests
                       let table = new HashedStockTable(source, SqlServerDialect.Instance, service)
                       from query in new[] { table.Sizes, table.Page([]), table.Page(["PayloadJson", "PayloadXml"]) }
                       select query;
+        string[] others = [HashedStockTable.Columns, HashedStockTable.Services, StockReminders.Query(true)];
 
-        Assert.All(Build([.. queries, HashedStockTable.Columns, HashedStockTable.Services]), Assert.Fail);
+        Assert.All(Build([.. queries, .. others]), Assert.Fail);
     }
 
     [Theory]
@@ -56,6 +63,7 @@ public sealed partial class SqlServerModelTests
         }
 
         model.AddObjects(OrleansTable);
+        model.AddObjects(OrleansReminders);
         foreach (var (index, command) in commands.Index())
         {
             var parameters = Parameter().Matches(command).DistinctBy(static one => one.Value).Select(static one =>
