@@ -104,22 +104,29 @@ internal sealed class MappingCheck(DeclaredKeys keys, DeclaredStates states)
         var name = NameOf(mapping);
         var isKnown = keys.Keys.Any(key => key.Service == service && key.Type == name);
         var own = holders.Find(type => type.Type == name);
+        if (!isKnown && holders is [_, ..])
+        {
+            return $"The silos have no grain type '{ShellText.Escape(name)}'. The types with this state are " +
+                $"{Quote(holders.Select(static type => type.Type))}. If the type is right, start a silo with it once.";
+        }
+
+        if (isKnown && !HasKind(name))
+        {
+            return "The class of this grain type has another kind of keys.";
+        }
+
+        if (own is not null && !PrefixesOf(own, mapping.State).Contains(keyPrefix))
+        {
+            return "The silos keep this state under another KeyPrefix. Add --key-prefix " +
+                $"{PrefixesOf(own, mapping.State).First()}.";
+        }
+
         var mapped = mappings.All.Where(other => other.State == mapping.State).Select(NameOf);
         var rivals = holders.Select(static type => type.Type).Except(mapped).Where(HasKind).ToList();
-        return true switch
-        {
-            _ when !isKnown && holders is [_, ..] =>
-                $"The silos have no grain type '{ShellText.Escape(name)}'. The types with this state are " +
-                $"{Quote(holders.Select(static type => type.Type))}. If the type is right, start a silo with it once.",
-            _ when isKnown && !HasKind(name) => "The class of this grain type has another kind of keys.",
-            _ when own is not null && !PrefixesOf(own, mapping.State).Contains(keyPrefix) =>
-                $"The silos keep this state under another KeyPrefix. Add --key-prefix " +
-                $"{PrefixesOf(own, mapping.State).First()}.",
-            _ when mapping.Class is null && rivals is [_, ..] =>
-                $"The rows may also belong to {Quote(rivals)}, with the same name of a state and kind of keys. Add " +
-                "the class of the state, such as state=order:guid:Order, or :* if all rows belong to your type.",
-            _ => null,
-        };
+        return mapping.Class is null && rivals is [_, ..]
+            ? $"The rows may also belong to {Quote(rivals)}, with the same name of a state and kind of keys. Add " +
+                "the class of the state, such as state=order:guid:Order, or :* if all rows belong to your type."
+            : null;
 
         bool HasKind(string type) => mapping.Kind switch
         {

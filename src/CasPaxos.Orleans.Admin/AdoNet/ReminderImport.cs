@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
-using CasPaxos.Changes;
 using CasPaxos.Registers;
 
 namespace CasPaxos.Orleans.Admin;

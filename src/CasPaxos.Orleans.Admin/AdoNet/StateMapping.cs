@@ -25,8 +25,6 @@ internal sealed partial record StateMapping(string State, string Type, KeyKind K
         ["guid+string"] = KeyKind.GuidAndString,
     };
 
-    public bool IsText => Kind is KeyKind.String or KeyKind.StringLower or KeyKind.StringUpper;
-
     /// <summary>Reads <c>NAME=GRAINTYPE:KEYKIND[/DIGITS][:CLASS]</c>.</summary>
     /// <exception cref="AdminException">The text is malformed.</exception>
     public static StateMapping Parse(string text)

@@ -1,7 +1,6 @@
 using System.Text;
 using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Storage;
-using CasPaxos.Registers;
 using Orleans.Storage;
 
 namespace CasPaxos.Client.Tests;

@@ -153,7 +153,7 @@ public sealed class KeyKindTests
         }
     }
 
-    private static RegisterClient NewCluster()
+    internal static RegisterClient NewCluster()
     {
         var slot = Guid.NewGuid();
         return new(

@@ -1,7 +1,6 @@
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
-using Orleans.Storage;
 using Orleans.TestingHost;
 
 namespace CasPaxos.Client.Tests;
