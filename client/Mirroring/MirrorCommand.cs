@@ -46,6 +46,13 @@ internal static class MirrorCommand
         HelpName = "TYPE/STATE=NAME",
     };
 
+    private static readonly Option<string[]> DistinctKeys = new("--distinct-keys")
+    {
+        Description = "Confirms that the grain types with this state name never have a key in common, so that they " +
+            "need no --state-name. Repeat it for several.",
+        HelpName = "STATE",
+    };
+
     private static readonly Option<bool> Final = new("--final")
     {
         Description = "After all silos have stopped: copies the rest, checks it, and closes the mirror for good.",
@@ -60,6 +67,7 @@ internal static class MirrorCommand
         KeyPrefix,
         AnySerializer,
         StateName,
+        DistinctKeys,
         Final);
 
     private static async Task<int> RunAsync(CommandContext context)
@@ -84,7 +92,7 @@ internal static class MirrorCommand
             }
 
             var shared = await mirror.FindSharedNamesAsync(context.Token);
-            shared.ForEach(names => context.Printer.Note($"Warning: {names}"));
+            CheckSharedNames(context, shared);
             return context.Get(Final)
                 ? await CloseAsync(context, mirror, report, remains, shared)
                 : await FollowAsync(context, mirror, report);
@@ -114,6 +122,20 @@ internal static class MirrorCommand
 
             throw;
         }
+    }
+
+    /// <summary>A running mirror does no harm yet, so it only tells in time what its last run will need.</summary>
+    private static void CheckSharedNames(CommandContext context, List<SharedNames> shared)
+    {
+        var unconfirmed = shared.ExceptBy(context.Get(DistinctKeys) ?? [], static names => names.State).ToList();
+        if (context.Get(Final) && unconfirmed.Count > 0)
+        {
+            throw Mirror.StaysOpen(
+                $"{string.Join('\n', unconfirmed)}\nIf the mirror has run before, other names need its row in " +
+                "caspaxos_followers to be deleted first.");
+        }
+
+        unconfirmed.ForEach(names => context.Printer.Note($"Warning: --final will be refused. {names}"));
     }
 
     private static async Task WaitForDataAsync(CommandContext context, Mirror mirror, MirrorReport report)
@@ -171,14 +193,7 @@ internal static class MirrorCommand
         return context.Finish(
             remains.Count == 0 ? ExitCodes.Applied : ExitCodes.Problems,
             new { closed = true, rows, versioned, remains, sharedNames = shared },
-            [
-                $"The mirror is closed, with {rows:N0} states and reminders. " + (shared.Count == 0
-                    ? "Start the application on ADO.NET."
-                    : "Start the application on ADO.NET only if these grain types never have a key in common: " +
-                        ShellText.Escape(string.Join("; ", shared.Select(one => string.Join(" and ", one.Types)))) +
-                        ". Otherwise delete the mirror's row in caspaxos_followers, and repeat the command with " +
-                        "--state-name."),
-            ]);
+            [$"The mirror is closed, with {rows:N0} states and reminders. Start the application on ADO.NET."]);
     }
 
     private static bool IsOutage(Exception failure) =>

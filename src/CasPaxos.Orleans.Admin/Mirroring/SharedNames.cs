@@ -73,7 +73,8 @@ internal sealed record SharedNames(string State, IReadOnlyList<string> Types)
                 ? "Where one type has it in two storages, rename one of them in the application first. "
                 : "") +
             $"Give all but one another name, as with --state-name {ShellText.Quote($"{type}/{State}={renamed}")}, " +
-            $"and use [PersistentState(\"{renamed}\")] in the build for ADO.NET. See docs/back-to-adonet.md.");
+            $"and use [PersistentState(\"{renamed}\")] in the build for ADO.NET. If they never have a key in " +
+            $"common, confirm this with --distinct-keys {ShellText.Quote(State)}. See docs/back-to-adonet.md.");
     }
 
     private static async Task<HashSet<TypeState>> ListStoredAsync(

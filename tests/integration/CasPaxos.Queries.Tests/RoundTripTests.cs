@@ -28,7 +28,11 @@ public sealed class RoundTripTests(ShopFixture fixture, ITestOutputHelper output
     {
         var old = await ShopCluster.CreateDatabaseAsync(fixture.Postgres, "before");
         var back = await ShopCluster.CreateDatabaseAsync(fixture.Postgres, "back");
-        string[] mirror = ["mirror-adonet", "--to", back, "--service-id", ShopCluster.Service];
+        string[] mirror =
+        [
+            "mirror-adonet", "--to", back, "--service-id", ShopCluster.Service,
+            "--distinct-keys=state", "--distinct-keys=profile",
+        ];
         await StockSilo.UseAsync(
             old, ShopCluster.Service, services => WriteAsync(services, ["kept", "changed", "cleared"], total: 1));
         await using var shop = new ShopCluster(members: 1);

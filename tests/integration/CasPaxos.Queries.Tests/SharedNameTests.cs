@@ -34,16 +34,17 @@ public sealed class SharedNameTests(ShopFixture fixture)
 
     [SkippableFact]
     [Trait("Category", "Slow")]
-    public async Task The_command_warns_and_its_remedy_works_with_the_provider_of_Orleans()
+    public async Task The_command_refuses_to_close_and_its_remedies_work_with_the_provider_of_Orleans()
     {
         var (service, database) = ($"s{Guid.NewGuid():n}", fixture.Postgres.ConnectionString("shared"));
         string[] final = ["mirror-adonet", "--final", "--to", database, "--service-id", service];
         await PutAsync(service, "dealer/7", "supplier/8");
 
-        var warned = await ShopFixture.RunCommandAsync(fixture.Shop, 0, final);
+        var refused = await ShopFixture.RunCommandAsync(fixture.Shop, 2, [.. final, "--distinct-keys", "other"]);
+        await ShopFixture.RunCommandAsync(fixture.Shop, 0, [.. final, "--distinct-keys", "profile"]);
 
-        Assert.Contains("types dealer and supplier each have a state 'profile'", warned.Text + warned.Errors);
-        Assert.Matches("--state-name '?supplier/profile=supplier-profile", warned.Text + warned.Errors);
+        Assert.Contains("types dealer and supplier each have a state 'profile'", refused.Errors);
+        Assert.Matches("--state-name '?supplier/profile=supplier-profile", refused.Errors);
         using var stock = await new HostBuilder().UseOrleans(silo => silo
             .UseLocalhostClustering(FreePorts.Next(), FreePorts.Next())
             .Configure<ClusterOptions>(ids => ids.ServiceId = service)
@@ -66,6 +67,20 @@ public sealed class SharedNameTests(ShopFixture fixture)
 
         IProfileGrain Grain(string id) =>
             stock.Services.GetRequiredService<IGrainFactory>().GetGrain<IProfileGrain>(GrainId.Parse(id));
+    }
+
+    [SkippableFact]
+    public async Task The_mirror_is_not_closed_while_types_share_a_name()
+    {
+        var service = $"s{Guid.NewGuid():n}";
+        await PutAsync(service, "dealer/7", "supplier/8");
+
+        var refused = await ShopFixture.RunCommandAsync(
+            fixture.Shop,
+            2,
+            ["mirror-adonet", "--final", "--to", fixture.Postgres.ConnectionString("shared"), "--service-id", service]);
+
+        Assert.Matches("the mirror stays open.*--distinct-keys profile", refused.Errors);
     }
 
     [Fact]
