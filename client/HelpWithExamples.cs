@@ -62,6 +62,7 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
               caspaxos move-in status --count           also counts the states in the registers
               caspaxos move-in cancel                   after going back from phase Prepare
               caspaxos move-in forget baskets           a job that another one has replaced
+              caspaxos move-in confirm-empty coupons    a job whose source has no states
             """,
         ["state-versions"] =
             """

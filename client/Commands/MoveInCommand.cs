@@ -26,8 +26,8 @@ internal static class MoveInCommand
         CommandLineProgram.Of(
             "status",
             "Shows where the silos write, their phases, the counts of the copy jobs, and the next step. It cannot " +
-            "know how many states the source has. Exit code 3 if there is no move, and 9 if a copy has failed or a " +
-            "silo still writes to the source.",
+            "know how many states the source has. Exit code 3 if there is no move, and 9 if a copy has failed or " +
+            "found nothing, or a silo still writes to the source.",
             StatusAsync,
             Count),
         CommandLineProgram.Of(
@@ -39,6 +39,12 @@ internal static class MoveInCommand
             "Forgets a copy job or a refusal, so that it no longer prevents phase Done. The states that were not " +
             "copied are then lost, unless another job has copied them. Exit code 3 if there is no such job.",
             ForgetAsync,
+            Job),
+        CommandLineProgram.Of(
+            "confirm-empty",
+            "Confirms that the source has no states for a copy job that has found none, so that the job no longer " +
+            "prevents phase Done. Exit code 3 if no such job needs a confirmation.",
+            ConfirmEmptyAsync,
             Job),
     };
 
@@ -105,18 +111,38 @@ internal static class MoveInCommand
                 .DefaultIfEmpty("There is no move."));
     }
 
-    private static async Task<int> ForgetAsync(CommandContext context)
+    private static Task<int> ForgetAsync(CommandContext context) => ChangeJobAsync(
+        context, "a job", static record => record.Copies.Keys, EmptyJobs.Forget, "the job is forgotten.");
+
+    private static Task<int> ConfirmEmptyAsync(CommandContext context) => ChangeJobAsync(
+        context,
+        "an unconfirmed empty job",
+        EmptyJobs.Find,
+        static (record, job) => EmptyJobs.Confirm(record, job, DateTimeOffset.UtcNow),
+        "the source is confirmed to have no states for the job.");
+
+    /// <param name="context">The command.</param>
+    /// <param name="kind">What the command applies to, for the message that there is none.</param>
+    /// <param name="jobsOf">Returns those jobs of a move.</param>
+    /// <param name="change">Changes the record of a move that has the named job.</param>
+    /// <param name="result">Says what was done.</param>
+    private static async Task<int> ChangeJobAsync(
+        CommandContext context,
+        string kind,
+        Func<MoveRecord, IEnumerable<string>> jobsOf,
+        Func<MoveRecord?, string, MoveRecord?> change,
+        string result)
     {
         await using var service = await context.ConnectDirectAsync();
         var job = context.Get(Job);
         var moves = (await ReadAsync(context, service.Registers))
-            .FindAll(one => one.Record.Subject.Storage is not null && one.Record.Copies.ContainsKey(job));
+            .FindAll(one => one.Record.Subject.Storage is not null && jobsOf(one.Record).Contains(job));
         foreach (var (register, _) in moves)
         {
             await MoveRecord.UpdateAsync(
                 service.Registers,
                 register.Key,
-                record => record is null ? null : record with { Copies = record.Copies.Remove(job) },
+                record => change(record, job),
                 context.Settings.Timeout,
                 context.Token);
         }
@@ -124,12 +150,13 @@ internal static class MoveInCommand
         return context.Finish(
             moves.Count == 0 ? ExitCodes.Absent : ExitCodes.Applied,
             new { job, moves = moves.Count },
-            moves.Select(static one => $"{NameOf(one.Record.Subject)}: the job is forgotten.")
-                .DefaultIfEmpty(MessageText.Shorten($"No grain storage has a job {ShellText.Quote(job)}.")));
+            moves.Select(one => $"{NameOf(one.Record.Subject)}: {result}")
+                .DefaultIfEmpty(MessageText.Shorten($"No grain storage has {kind} {ShellText.Quote(job)}.")));
     }
 
     private static bool HasProblems(MoveRecord move) => move.Stage is MoveStage.Moving or MoveStage.Done
-        && (!move.Strangers.IsEmpty || move.Copies.Values.Any(static copy => copy.Failed > 0));
+        && (!move.Strangers.IsEmpty || move.Copies.Values.Any(static copy => copy.Failed > 0)
+            || EmptyJobs.Find(move).Any());
 
     private static IEnumerable<string> Describe(MoveRecord move)
     {
@@ -149,7 +176,7 @@ internal static class MoveInCommand
 
         foreach (var (job, copy) in move.Copies)
         {
-            yield return RefusedStates.IsEntry(job) && !copy.IsComplete
+            yield return (RefusedStates.IsEntry(job) && !copy.IsComplete) || EmptyJobs.IsConfirmation(job)
                 ? string.Create(CultureInfo.InvariantCulture, $"  {ShellText.Escape(job)}, since {copy.At:u}")
                 : string.Create(
                     CultureInfo.InvariantCulture,
@@ -169,6 +196,7 @@ internal static class MoveInCommand
         _ when RefusedStates.FindRemedy(move) is { } remedy => remedy,
         { IsCopied: false, Subject.Storage: null } => "wait until the silos have copied the reminders.",
         { IsCopied: false } => "copy the states that no grain has used, until every job has finished without failures.",
+        _ when EmptyJobs.FindRemedy(move) is { } remedy => remedy,
         _ when move.Silos.ContainsValue(MovePhase.Prepare) => "roll out Move to the remaining silos.",
         { Stage: MoveStage.Moving, Subject.Storage: not null } =>
             "if the jobs have covered every grain that has a state in the source, roll out Done.",

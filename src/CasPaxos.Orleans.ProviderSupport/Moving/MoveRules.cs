@@ -82,8 +82,11 @@ internal static class MoveRules
     private static MoveRefusal? FindRefused(MoveRecord record) =>
         RefusedStates.FindRemedy(record) is { } remedy ? new(remedy) : null;
 
+    private static MoveRefusal? FindEmpty(MoveRecord record) =>
+        EmptyJobs.FindRemedy(record) is { } remedy ? new(remedy) : null;
+
     private static MoveRefusal? FindUncopied(MoveRecord record) =>
-        record.IsCopied ? null
+        record.IsCopied ? FindEmpty(record)
         : FindRefused(record) is { } refused ? refused
         : record.Subject.Storage is null ? new(
             "They are not all copied yet. The silos do this by themselves: see 'caspaxos move-in status'.",

@@ -48,7 +48,7 @@ internal sealed partial class GrainStateMover(Func<string?, StorageParts> storag
             record => MoveRecord.Report(KeyValuePair.Create(job, counts))(
                 RefusedStates.Remove(record, run.FindSettled(counts))),
             cancellationToken);
-        if (counts is { Copied: 0, Present: 0, Failed: 0, Absent: > 0 })
+        if (counts is { Copied: 0, Present: 0, Failed: 0 })
         {
             LogNothingFound(job, stateName, counts.Absent);
         }
@@ -78,7 +78,8 @@ internal sealed partial class GrainStateMover(Func<string?, StorageParts> storag
     }
 
     [LoggerMessage(4683, LogLevel.Warning,
-        "The copy job '{Job}' has found the state '{State}' for none of its {Grains} grains. Check the name and ids.")]
+        "The copy job '{Job}' has found the state '{State}' for none of its {Grains} grains. Check the name and " +
+        "ids. Phase Done is refused until the job finds a state, or 'caspaxos move-in confirm-empty' confirms it.")]
     private partial void LogNothingFound(string job, string state, long grains);
 
     private sealed class Run<TState>(
@@ -88,13 +89,15 @@ internal sealed partial class GrainStateMover(Func<string?, StorageParts> storag
         private long _copied;
         private long _present;
         private long _absent;
+        private volatile bool _hasFound;
 
         public ConcurrentQueue<Exception> Failures { get; } = new();
 
+        /// <summary>Active grains have registers even if the source is the wrong one, so these prove nothing.</summary>
         public CopyCounts Counts(bool finished) => new(
             Interlocked.Read(ref _copied),
-            Interlocked.Read(ref _present),
-            Interlocked.Read(ref _absent),
+            _hasFound ? Interlocked.Read(ref _present) : 0,
+            Interlocked.Read(ref _absent) + (_hasFound ? 0 : Interlocked.Read(ref _present)),
             Failures.Count,
             finished,
             parts.Gate.Time.GetUtcNow());
@@ -125,6 +128,11 @@ internal sealed partial class GrainStateMover(Func<string?, StorageParts> storag
                 var copied = Registers.Roots.LargeValues.Open(key, found).Exists // Not if only an upload has begun.
                     ? false
                     : await storage.CopyAsync<TState>(stateName, grain, cancellationToken);
+                if (copied is true || (copied is false && !_hasFound && await HasRowAsync(grain, cancellationToken)))
+                {
+                    _hasFound = true;
+                }
+
                 Interlocked.Increment(ref copied is null ? ref _absent : ref copied.Value ? ref _copied : ref _present);
                 if (RefusedStates.CopyOf(stateName, grain) is var entry && entriesBefore.Contains(entry))
                 {
@@ -136,6 +144,14 @@ internal sealed partial class GrainStateMover(Func<string?, StorageParts> storag
                 Failures.Enqueue(new OrleansException(
                     $"The state '{stateName}' of grain {grain} was not copied: {failure.Message}", failure));
             }
+        }
+
+        /// <summary>The register has replaced this row, so the job does not fail if it cannot be read.</summary>
+        private async Task<bool> HasRowAsync(GrainId grain, CancellationToken cancellationToken)
+        {
+            var read = storage.IsInSourceAsync<TState>(stateName, grain, cancellationToken);
+            await ((Task)read).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return read.IsCompletedSuccessfully && await read;
         }
     }
 }

@@ -13,7 +13,8 @@ public interface IGrainStateMover
     /// <typeparam name="TState">The type that the grains declare for this state.</typeparam>
     /// <param name="job">
     /// The name under which <c>caspaxos move-in status</c> shows the counts; 1 to 100 characters. No silo starts in
-    /// <see cref="MovePhase.Done"/> until the latest run of every job has finished without failures.
+    /// <see cref="MovePhase.Done"/> until the latest run of every job has finished without failures. A job that finds
+    /// no state in the source needs <c>caspaxos move-in confirm-empty</c>.
     /// </param>
     /// <param name="stateName">The name in <c>[PersistentState]</c>; <c>state</c> for a <c>Grain&lt;T&gt;</c>.</param>
     /// <param name="grains">The grains. Duplicates and grains without a state do no harm.</param>

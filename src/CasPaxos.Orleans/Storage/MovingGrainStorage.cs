@@ -110,6 +110,9 @@ internal sealed class MovingGrainStorage(
         return false;
     }
 
+    public async Task<bool> IsInSourceAsync<T>(string stateName, GrainId grainId, CancellationToken stop) =>
+        (await ReadSourceAsync<T>(new Call(stateName, grainId, stop))).RecordExists;
+
     /// <summary>Forgetting a grain waits for its activation, but not for a job. It may have missed this copy.</summary>
     private async Task ClearIfForgottenAsync<T>(Call call, IGrainState<T> copy)
     {

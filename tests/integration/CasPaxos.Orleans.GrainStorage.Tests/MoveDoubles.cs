@@ -197,6 +197,16 @@ internal sealed record MoveSilo(string Address, RegisterClient Client, StoragePa
         new GrainStateMover(_ => Parts, NullLogger.Instance)
             .CopyAsync<TestState>("job", "state", grains.ToAsyncEnumerable());
 
+    /// <summary>Runs a job without grains, and confirms as an operator that the source is empty.</summary>
+    public async Task CopyNothingAsync()
+    {
+        await CopyAsync();
+        await ConfirmEmptyAsync();
+    }
+
+    public Task ConfirmEmptyAsync() =>
+        Parts.Gate.UpdateAsync(static record => EmptyJobs.Confirm(record, "job", default), default);
+
     public async Task<MoveRecord> RecordAsync() => (await Parts.Gate.UpdateAsync(static record => record, default))!;
 }
 

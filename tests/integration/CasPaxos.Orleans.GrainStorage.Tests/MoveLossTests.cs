@@ -93,7 +93,7 @@ public sealed class MoveLossTests : IDisposable
     [Fact]
     public async Task The_move_does_not_end_beside_a_silo_that_an_outdated_membership_lacks()
     {
-        await (await _cluster.RollAsync(Prepare, Move)).CopyAsync();
+        await (await _cluster.RollAsync(Prepare, Move)).CopyNothingAsync();
         await _cluster.RollAsync(Done);
         _cluster.FreezeMembership();
         var back = _cluster.Join(Move);

@@ -65,7 +65,7 @@ public sealed class MovePhaseTests : IDisposable
     {
         var prepared = await _cluster.StartAsync(Prepare);
         var moving = await _cluster.StartAsync(Move);
-        await moving.CopyAsync();
+        await moving.CopyNothingAsync();
 
         await AssertRefusedAsync($"{prepared.Address} are still in phase Prepare", () => _cluster.StartAsync(Done));
         _cluster.Leave(prepared.Address);
@@ -87,6 +87,37 @@ public sealed class MovePhaseTests : IDisposable
         await AssertRefusedAsync("job 'job'", () => _cluster.StartAsync(Done));
         await moving.CopyAsync(grain);
         Assert.Equal("asleep", await (await _cluster.StartAsync(Done)).Storage.TextAsync(grain));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(3)]
+    public async Task Done_is_refused_after_a_copy_that_has_found_nothing_until_it_finds_a_state(int wrongIds)
+    {
+        var grain = await _cluster.Old.SetAsync(Storages.NewGrain(), "asleep");
+        var moving = await _cluster.RollAsync(Prepare, Move);
+
+        await moving.CopyAsync([.. Enumerable.Range(0, wrongIds).Select(_ => Storages.NewGrain())]);
+
+        await AssertRefusedAsync("'job' has found no state", () => _cluster.StartAsync(Done));
+        await moving.CopyAsync(grain);
+        await moving.CopyAsync(grain); // It copies nothing, but finds the state in the source.
+        Assert.Equal("asleep", await (await _cluster.StartAsync(Done)).Storage.TextAsync(grain));
+    }
+
+    [Fact]
+    public async Task Active_grains_do_not_hide_an_empty_source_and_a_confirmation_outlasts_further_runs()
+    {
+        var moving = await _cluster.RollAsync(Prepare, Move);
+        var (written, read) = (await moving.Storage.SetAsync(Storages.NewGrain(), "new"), Storages.NewGrain());
+        await moving.Storage.TextAsync(read);
+
+        await moving.CopyAsync(written, read);
+
+        await AssertRefusedAsync("move-in confirm-empty", () => _cluster.StartAsync(Done));
+        await moving.ConfirmEmptyAsync();
+        await moving.CopyAsync(written, read);
+        Assert.Equal("new", await (await _cluster.StartAsync(Done)).Storage.TextAsync(written));
     }
 
     [Fact]
@@ -151,7 +182,7 @@ public sealed class MovePhaseTests : IDisposable
         foreach (var phase in phases)
         {
             silo = await _cluster.RollAsync(phase);
-            await (phase == Move ? silo.CopyAsync() : Task.CompletedTask);
+            await (phase == Move ? silo.CopyNothingAsync() : Task.CompletedTask);
         }
 
         return silo;

@@ -51,6 +51,7 @@ public sealed class MoveSerializerTests : IDisposable
         await AssertFailsAsync<OrleansException>("Wallet._balance", () => ReadAsync(moving.Storage, _grain));
 
         await CopyAsync(moving, Storages.NewGrain());
+        await moving.ConfirmEmptyAsync();
         await AssertFailsAsync<OrleansConfigurationException>($"{_grain}", () => RollAsync(Serializers.Json(), Done));
         await ReadAsync((await RollAsync(Serializers.Binary, Move)).Storage, _grain);
         Assert.Equal(100, (await ReadAsync((await RollAsync(Serializers.Binary, Done)).Storage, _grain)).State!.Get());
@@ -94,7 +95,7 @@ public sealed class MoveSerializerTests : IDisposable
     {
         await PayAsync(_cluster.Old, _grain, 100);
         var moving = await RollAsync(Serializers.Json(), Prepare, Move);
-        await CopyAsync(moving);
+        await moving.CopyNothingAsync();
         await _cluster.StartAsync(Done);
 
         await Assert.ThrowsAsync<OrleansException>(() => ReadAsync(moving.Storage, _grain));
