@@ -29,6 +29,12 @@ internal static class InitCommand
         DefaultValueFactory = static _ => WaitSecondsDefault,
     };
 
+    private static readonly Option<bool> AcceptRisk = new(WeightOptions.AcceptRisk.Name)
+    {
+        Description = $"{WeightOptions.AcceptRisk.Description} Also allows one or two replicas although their " +
+            "settings list more nodes.",
+    };
+
     public static Option<int?> Teams { get; } = new("--teams")
     {
         Description = "How many shards the nodes of the new cluster form, in their order. Each shard holds a share " +
@@ -44,7 +50,7 @@ internal static class InitCommand
         Wait,
         Teams,
         WeightOptions.OfInit,
-        WeightOptions.AcceptRisk);
+        AcceptRisk);
 
     /// <summary>
     /// Makes a cluster whose silos wait for a restore. Does nothing if an earlier run has made it, so that an
@@ -86,7 +92,7 @@ internal static class InitCommand
         var init = new ClusterInit(null, null, context.Get(Resume), settings.AllowSharedServer)
         {
             Weights = WeightOptions.Parse(context.Get(WeightOptions.OfInit)),
-            AcceptRisk = context.Get(WeightOptions.AcceptRisk),
+            AcceptRisk = context.Get(AcceptRisk),
             ShowLosses = losses => context.Printer.Note(string.Join('\n', LossTable.Lines(losses))),
         };
         var (made, warnings) = await MakeAsync(context, settings, init, seconds, $" with {Resume.Name}");
@@ -98,7 +104,7 @@ internal static class InitCommand
         return exitCode;
     }
 
-    /// <summary>Other commands need only one address of a cluster, so operators name only one here too.</summary>
+    /// <summary>The init cannot see how many databases the settings of the silos list.</summary>
     private static void WarnOfFewCopies(CommandContext context, Configuration made)
     {
         if (Redundancy.FindShortage(made) is { } shortage)

@@ -42,6 +42,7 @@ internal static class WireSlots
             HowToClear = facts.HowToClear,
             Identity = facts.Identity?.ToWire(),
             Zone = facts.Zone ?? "",
+            ListedNodes = { facts.ListedNodes ?? [] },
             KnowsWeights = true, // Release 0.8 refuses weights without it.
             Offer = facts.Offer is { } offer
                 ? new Offer
@@ -74,6 +75,7 @@ internal static class WireSlots
         HowToClear = description.HowToClear,
         Identity = description.Identity?.ToIdentity(),
         Zone = NullIfEmpty(description.Zone),
+        ListedNodes = description.ListedNodes.Count == 0 ? null : description.ListedNodes,
         SilosKnowWeights = description.HasSilosKnowWeights ? description.SilosKnowWeights : null,
         Offer = description.Offer is { } offer
             ? new StoreOffer(offer.ClusterId.ToGuid("The cluster's id"), offer.IsSpare, offer.FreeBytes)

@@ -83,6 +83,7 @@ internal sealed class NodeOffer(CasPaxosClusterOptions options)
     {
         Problem = MissingVolume is { } missing ? $"{facts.Place} holds no acceptor. {missing}" : null,
         Zone = Zone,
+        ListedNodes = facts.Identity is null ? [.. options.Nodes] : null,
         SilosKnowWeights = IsSiloActive(),
         MayBeSpare = options.CanBeSpare,
         Offer = _cluster is { } cluster

@@ -22,7 +22,10 @@ internal sealed record ClusterInit(int? PrepareQuorum, int? AcceptQuorum, bool R
     /// <summary>The votes of each slot; null for one each. The quorums are then majorities of the votes.</summary>
     public IReadOnlyList<int>? Weights { get; init; }
 
-    /// <summary>True to allow weights that can leave an acknowledged write on one disk, or in one zone.</summary>
+    /// <summary>
+    /// True to allow weights that can leave an acknowledged write on one disk or in one zone, and one or two replicas
+    /// although their settings list more nodes.
+    /// </summary>
     public bool AcceptRisk { get; init; }
 
     /// <summary>Gets the losses that each team with weights will survive, before anything is written.</summary>
@@ -54,6 +57,11 @@ internal static class ClusterSlots
         var slots = await ProbeAsync(stores, cancellationToken);
         var warnings = ClusterDecisions.FindSharedServers(planned, slots, init.AllowSharedServer, init.Remedies);
         var configuration = ClusterDecisions.Resume(slots, init.Resume, init.Remedies) ?? planned;
+        if (!init.AcceptRisk && slots.All(static slot => slot.Identity is null))
+        {
+            Redundancy.CheckNoneIsLeftOut(planned, slots);
+        }
+
         CheckWeights(configuration, planned, slots, init);
         foreach (var slot in slots.Where(slot => slot.Identity is null))
         {

@@ -14,6 +14,23 @@ internal static class Redundancy
         _ => null,
     };
 
+    /// <summary>
+    /// Refuses an init of one or two replicas if the settings of a node list more. Beyond three, the others may be
+    /// spares.
+    /// </summary>
+    /// <exception cref="ClusterException">The init has left nodes out.</exception>
+    public static void CheckNoneIsLeftOut(Configuration planned, IEnumerable<SlotFacts> slots)
+    {
+        if (planned.Slots < SlotsMin
+            && slots.FirstOrDefault(slot => slot.ListedNodes?.Count > planned.Slots) is { ListedNodes: { } nodes } node)
+        {
+            throw new ClusterException(
+                $"{node.Place} has {nodes.Count} nodes in its settings, but the init names only {planned.Slots} of " +
+                $"them. Name all members, in a command with --direct {string.Join(',', nodes)}. For a smaller " +
+                "cluster, remove the others from the setting Nodes, or run 'caspaxos init --accept-risk'.");
+        }
+    }
+
     /// <summary>Says what to do with a store that is in the options, but is no member.</summary>
     public static string AdviseOnUnused(Configuration configuration, string address)
     {

@@ -64,6 +64,9 @@ internal sealed partial record SlotFacts(int Slot, string Place)
     /// <summary>The zone in the settings of a node; null for none.</summary>
     public string? Zone { get; init; }
 
+    /// <summary>The nodes in the settings of a node whose store is empty; null if they are unknown.</summary>
+    public IReadOnlyList<string>? ListedNodes { get; init; }
+
     /// <summary>True if the node's silo is active; null if it has no silo. Commands of 0.8 need it.</summary>
     public bool? SilosKnowWeights { get; init; }
 

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace CasPaxos.Client.Tests;
 
-/// <summary>An init that names one node makes a cluster of one, whatever the settings of the silos list.</summary>
+/// <summary>An init that names fewer nodes than their settings list needs the consent of the operator.</summary>
 public sealed class PartialInitTests : IDisposable
 {
     private const string Secret = "cluster-0123456789abcdef0123456789";
@@ -24,15 +24,18 @@ public sealed class PartialInitTests : IDisposable
     public void Dispose() => _scope.Dispose();
 
     [Fact]
-    public async Task With_one_of_three_nodes_everything_says_that_there_is_one_copy()
+    public async Task One_of_three_nodes_is_refused_without_consent_and_then_everything_says_that_there_is_one_copy()
     {
         var nodes = Addresses(3);
         var host = Build(nodes[0], nodes);
         var started = host.StartAsync();
 
-        var made = await RunAsync(nodes[0], "init", "--wait", "600");
+        var refused = await TryAsync(nodes[0], "init", "--wait", "600");
+        var made = await RunAsync(nodes[0], "init", "--wait", "600", "--accept-risk");
         await started;
 
+        Assert.Equal(ExitCodes.Refused, refused.ExitCode);
+        Assert.Contains($"--direct {string.Join(',', nodes)}.", refused.Errors);
         Assert.Equal(
             [
                 $"Replica 0: {nodes[0]}",
@@ -54,7 +57,7 @@ public sealed class PartialInitTests : IDisposable
         var nodes = Addresses(3);
         var hosts = Array.ConvertAll(nodes, node => Build(node, nodes));
         var started = Array.ConvertAll(hosts, static host => host.StartAsync());
-        await RunAsync(nodes[0], "init", "--wait", "600");
+        await RunAsync(nodes[0], "init", "--wait", "600", "--accept-risk");
         await started[0];
 
         await RunAsync(nodes[0], "cluster", "add", "--with", nodes[1]);
@@ -81,11 +84,13 @@ public sealed class PartialInitTests : IDisposable
         Assert.DoesNotContain(_log.Messages, static message => message.Contains(OneCopy));
     }
 
+    private static Task<CliResult> TryAsync(string node, params string[] arguments) => CliProcess.RunAsync(
+        [.. arguments, "--direct", node, "--allow-shared-server"],
+        variables: new Dictionary<string, string> { ["CASPAXOS_SECRET"] = Secret });
+
     private static async Task<CliResult> RunAsync(string node, params string[] arguments)
     {
-        var result = await CliProcess.RunAsync(
-            [.. arguments, "--direct", node, "--allow-shared-server"],
-            variables: new Dictionary<string, string> { ["CASPAXOS_SECRET"] = Secret });
+        var result = await TryAsync(node, arguments);
         Assert.True(result.ExitCode == 0, result.ToString());
         return result;
     }
