@@ -81,7 +81,8 @@ internal static class AutoCommand
             ? time
             : throw CommandFailedException.Usage(
                 $"--for is '{ShellText.Escape(text)}', but must be a time with a unit, such as 30m or 2h, " +
-                "above 0 and at most 7 days. For longer, use 'caspaxos cluster auto off'."),
+                "above 0 and at most 7 days. For longer, use 'caspaxos cluster auto off'." +
+                DurationText.FindDoubt(text)),
         (_, null) => TimeSpan.Zero,
         _ => throw CommandFailedException.Usage("--for belongs to 'caspaxos cluster auto pause'."),
     };

@@ -7,12 +7,15 @@ namespace CasPaxos.Orleans.Validation;
 /// <summary>Reads a length of time as people type it, such as 90s, 1h30m, "2 hours" or 02:00:00.</summary>
 internal static partial class DurationText
 {
-    /// <returns>Null if the text is no length of time. A number without a unit is none.</returns>
+    /// <returns>Null if the text is no length of time, or if <see cref="FindDoubt"/> has a doubt.</returns>
     public static TimeSpan? Read(string text)
     {
-        text = TypedText.Plain(text);
+        if (FindDoubt(text) is not null)
+        {
+            return null;
+        }
 
-        // .NET takes 48:00:00 for 48 days.
+        text = TypedText.Plain(text);
         if (Clock().Match(text) is { Success: true, Groups: [_, var days, var hours, var minutes, var seconds] })
         {
             return FromSeconds(
@@ -23,6 +26,30 @@ internal static partial class DurationText
             ? FromSeconds(
                 numbers.Captures.Zip(units.Captures, static (number, unit) => Number(number) * SecondsOf(unit)).Sum())
             : null;
+    }
+
+    /// <summary>
+    /// Finds the forms on which people and programs disagree. .NET takes 60 and 48:00:00 for days, and 00:30 for half
+    /// an hour. Other programs take 6M for six months.
+    /// </summary>
+    /// <returns>A blank and a sentence to append to a refusal; null if the text has no such form.</returns>
+    public static string? FindDoubt(string text)
+    {
+        text = TypedText.Plain(text);
+        if (Months().IsMatch(text))
+        {
+            return " M could mean minutes or months. Write minutes with a small m, and months as days, such as 30d.";
+        }
+
+        return !Fields().IsMatch(text) || !text.AsSpan().ContainsAnyInRange('1', '9') ? null
+            : text.Split(':') switch
+            {
+                [var number] => $" It could mean {number}s or {number}d.",
+                [var first, var second] => $" It could mean {first}m{second}s or {first}h{second}m.",
+                [var hours, ..] when int.Parse(hours, CultureInfo.InvariantCulture) >= 24 =>
+                    $" It could begin with {hours}h or with {hours}d.",
+                _ => null,
+            };
     }
 
     /// <summary>Reads a value whose name has its unit, so that a plain number is clear too.</summary>
@@ -60,6 +87,13 @@ internal static partial class DurationText
 
     private static decimal Number(Capture digits) =>
         digits.Length == 0 ? 0 : decimal.Parse(digits.Value.Replace(',', '.'), CultureInfo.InvariantCulture);
+
+    /// <summary>In 1H30M and 1M30S, the other unit shows that minutes are meant.</summary>
+    [GeneratedRegex(@"^[0-9.,]+\s*M(?![A-Za-z]|\s*[0-9.,]+\s*[Ss])")]
+    private static partial Regex Months();
+
+    [GeneratedRegex(@"^\+?[0-9]{1,8}(:[0-9]{1,2}(:[0-9.]{1,10})?)?\z")]
+    private static partial Regex Fields();
 
     [GeneratedRegex(@"^(?:([0-9]{1,8})\.)?([0-9]{1,6}):([0-5][0-9]):([0-5][0-9](?:\.[0-9]{1,7})?)\z")]
     private static partial Regex Clock();

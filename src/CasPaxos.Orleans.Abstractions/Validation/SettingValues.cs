@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Reflection;
-using System.Text.RegularExpressions;
 using CasPaxos.Registers;
 using Microsoft.Extensions.Configuration;
 
@@ -8,15 +7,17 @@ namespace CasPaxos.Orleans.Validation;
 
 /// <summary>
 /// Rewrites values such as 6h or 4MiB in the form that .NET's binder takes. A value that the binder can read keeps its
-/// meaning, with a warning where that surprises. The end of a setting's name marks a path or a number of days, and the
+/// meaning, but an ambiguous time is refused. The end of a setting's name marks a path or a number of days, and the
 /// word Bytes marks a size.
 /// </summary>
 /// <param name="warn">Gets each warning.</param>
 /// <param name="refuse">Gets the message for each value that cannot be read. That value is then left out.</param>
-internal sealed partial class SettingValues(Action<string> warn, Action<string> refuse)
+internal sealed class SettingValues(Action<string> warn, Action<string> refuse)
 {
     /// <summary>A longer text is not quoted, because it may be a misplaced secret.</summary>
     private const int QuotedLengthMax = 31;
+
+    private const string TimeExamples = "500ms, 30s, 20m, 6h or 7d";
 
     /// <summary>Returns a copy of a section with values for the binder.</summary>
     public IConfiguration Read(IConfiguration section, Type options)
@@ -44,11 +45,13 @@ internal sealed partial class SettingValues(Action<string> warn, Action<string> 
         var text = TypedText.Plain(key.Value!);
         if (type == typeof(TimeSpan) && text.Length > 0)
         {
-            return setting.IsDefined(typeof(NeedsUnitAttribute)) ? ReadAge(key, text) : ReadDuration(key, text);
+            return !setting.IsDefined(typeof(MayBeNeverAttribute)) ? ReadDuration(key, text, TimeExamples)
+                : text.Equals("never", StringComparison.OrdinalIgnoreCase) ? $"{TimeSpan.Zero}"
+                : ReadDuration(key, text, "30d, 12h or 20m, or else never");
         }
 
         return CanBind(key, setting.PropertyType) ? key.Value
-            : type == typeof(TimeSpan) ? ReadDuration(key, text)
+            : type == typeof(TimeSpan) ? ReadDuration(key, text, TimeExamples)
             : type == typeof(int) ? ReadNumber(key, setting.Name, int.MaxValue)
             : type == typeof(long) ? ReadNumber(key, setting.Name, long.MaxValue)
             : type == typeof(bool) ? ReadBoolean(key, text)
@@ -57,40 +60,11 @@ internal sealed partial class SettingValues(Action<string> warn, Action<string> 
             : Refuse(key, $"one of {string.Join(", ", Enum.GetNames(type))}");
     }
 
-    private string? ReadDuration(IConfigurationSection key, string text)
+    private string? ReadDuration(IConfigurationSection key, string text, string examples)
     {
-        var typed = DurationText.Read(text);
-        if (!TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out var bound))
-        {
-            return typed is null || Months().IsMatch(text)
-                ? Refuse(key, "a time with its unit, such as 500ms, 30s, 20m, 6h or 7d")
-                : $"{typed}";
-        }
-
-        // .NET takes 60 and 48:00:00 for days, and 00:30 for half an hour.
-        if (bound > TimeSpan.Zero && bound != typed)
-        {
-            WarnOfMeaning(key, text, bound);
-        }
-
-        return text;
-    }
-
-    /// <summary>A wrong age deletes data, so it needs a unit.</summary>
-    private string? ReadAge(IConfigurationSection key, string text)
-    {
-        TimeSpan? age = text.ToUpperInvariant() is "0" or "NEVER" ? TimeSpan.Zero
-            : DurationText.Read(text) is { } typed ? typed
-            : text.Count(':') == 2 && TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out var bound) ? bound
-            : null;
-        if (age is not null && Months().IsMatch(text))
-        {
-            warn(
-                $"{key.Path} is '{text}', which means {DurationText.Describe(age.Value)}. There is no unit for " +
-                "months, so write these as days, such as 90d. If you mean minutes, write a small m.");
-        }
-
-        return age?.ToString() ?? Refuse(key, "a time with its unit, such as 30d, 12h or 20m, or else never");
+        var doubt = DurationText.FindDoubt(text);
+        return doubt is null && TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out _) ? text
+            : DurationText.Read(text)?.ToString() ?? Refuse(key, $"a time with its unit, such as {examples}", doubt);
     }
 
     private string? ReadNumber(IConfigurationSection key, string name, long max)
@@ -117,14 +91,10 @@ internal sealed partial class SettingValues(Action<string> warn, Action<string> 
         _ => Refuse(key, "true or false"),
     };
 
-    private void WarnOfMeaning(IConfigurationSection key, string text, TimeSpan time) => warn(
-        $"{key.Path} is '{text}', which means {DurationText.Describe(time)}. Write the time with its unit, such as " +
-        "30s, 20m, 6h or 7d.");
-
-    private string? Refuse(IConfigurationSection key, string expected)
+    private string? Refuse(IConfigurationSection key, string expected, string? advice = null)
     {
         var text = TypedText.Plain(key.Value!);
-        refuse($"{key.Path} {(text.Length > QuotedLengthMax ? "" : $"is '{text}', but ")}must be {expected}.");
+        refuse($"{key.Path} {(text.Length > QuotedLengthMax ? "" : $"is '{text}', but ")}must be {expected}.{advice}");
         return null;
     }
 
@@ -140,8 +110,4 @@ internal sealed partial class SettingValues(Action<string> warn, Action<string> 
             return false;
         }
     }
-
-    /// <summary>Other programs take 6M for six months.</summary>
-    [GeneratedRegex(@"^[0-9.,]+\s*M$")]
-    private static partial Regex Months();
 }

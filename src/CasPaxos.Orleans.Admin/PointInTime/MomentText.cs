@@ -14,7 +14,8 @@ internal static partial class MomentText
     /// <exception cref="ArgumentException">The text is not a time, or means two times, or needs the zone.</exception>
     public static DateTimeOffset? Read(string text, DateTimeOffset now, TimeZoneInfo? zone)
     {
-        var plain = Blanks().Replace(text, " ").Trim(' ', '"', '\'').ToUpperInvariant();
+        var typed = Blanks().Replace(text, " ").Trim(' ', '"', '\'');
+        var plain = typed.ToUpperInvariant();
         if (plain is "NOW" or "LATEST")
         {
             return null;
@@ -22,7 +23,7 @@ internal static partial class MomentText
 
         try
         {
-            var ago = plain.EndsWith("AGO", StringComparison.Ordinal) ? DurationText.Read(plain[..^3]) : null;
+            var ago = plain.EndsWith("AGO", StringComparison.Ordinal) ? DurationText.Read(typed[..^3]) : null;
             return ago is not null ? now - ago
                 : Written().Match(Compact().Replace(plain, "$1-$2-$3T$4:$5:$6")) is { Success: true } match
                     && (match.Groups["day"].Success || match.Groups["hour"].Success)

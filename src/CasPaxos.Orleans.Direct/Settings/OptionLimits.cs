@@ -42,7 +42,7 @@ internal static class OptionLimits
         }
     }
 
-    /// <summary>In settings, 30 and 30:00:00 mean 30 days, which is easy to miss in 30.00:00:00.</summary>
+    /// <summary>For .NET's own binder, 30 and 30:00:00 mean 30 days, which is easy to miss in 30.00:00:00.</summary>
     private static string Explain(TimeSpan value) => value.Days > 0
         ? $" That is {DurationText.Describe(value)}. Write the time with its unit, such as 30s or 20m."
         : "";

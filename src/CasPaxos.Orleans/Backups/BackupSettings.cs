@@ -7,7 +7,7 @@ namespace CasPaxos.Orleans.Backups;
 /// <summary>Refuses the start of a silo whose scheduled backups could not work.</summary>
 internal sealed class BackupSettings(IOptions<CasPaxosOptions> options) : IConfigurationValidator
 {
-    /// <summary>It also catches <c>24</c> and <c>24:00:00</c>, which .NET reads as 24 days.</summary>
+    /// <summary>It also catches <c>24</c> and <c>24:00:00</c>, which .NET's own binder reads as 24 days.</summary>
     private static readonly TimeSpan IntervalMax = TimeSpan.FromDays(7);
 
     public static void AddTo(IServiceCollection services)

@@ -82,7 +82,7 @@ public sealed class CasPaxosGrainStorageOptions : DirectRegisterOptions, IStorag
     /// from now on, except those of transactions, subscriptions and journaled grains. Default 0, for never; otherwise
     /// 10 s to 10,000 days; the same on every silo.
     /// </summary>
-    [NeedsUnit]
+    [MayBeNever]
     public TimeSpan ExpireAfter { get; set; }
 
     /// <summary>

@@ -15,6 +15,6 @@ public sealed class StateExpiryRule
     public string? StateName { get; set; }
 
     /// <summary>How long a state may stay unused. Required; 10 s to 10,000 days, or 0 for never.</summary>
-    [NeedsUnit]
+    [MayBeNever]
     public TimeSpan? ExpireAfter { get; set; }
 }

@@ -50,7 +50,7 @@ public sealed class ExpirySettingsTests
     [Theory]
     [InlineData("30d", 30 * 86_400)]
     [InlineData(" 20 minutes ", 1200)]
-    [InlineData("48:00:00", 2 * 86_400)]
+    [InlineData("48h", 2 * 86_400)]
     [InlineData("1.00:00:10", 86_410)]
     [InlineData("Never", 0)]
     public async Task An_age_is_read_as_people_write_it(string age, int seconds)

@@ -15,6 +15,7 @@ public sealed class TypedSettingsTests
     [InlineData("EraseInterval", "\uFEFF\"1h 30min\"\r\n", "01:30:00")]
     [InlineData("EraseInterval", "2 weeks", "14.00:00:00")]
     [InlineData("EraseInterval", "1.02:00:00", "1.02:00:00")]
+    [InlineData("EraseInterval", "00:05:00", "00:05:00")]
     [InlineData("EraseInterval", "0", "00:00:00")]
     [InlineData("Timeout", "500ms", "00:00:00.5000000")]
     [InlineData("ValueBytesMax", "4MiB", "4194304")]
@@ -36,21 +37,22 @@ public sealed class TypedSettingsTests
     }
 
     [Theory]
-    [InlineData("60", "60 days")]
-    [InlineData("48:00:00", "48 days")]
-    [InlineData("00:30", "30 minutes")]
-    public void A_released_spelling_keeps_its_meaning_and_says_so(string text, string meaning)
+    [InlineData("60", "60s or 60d")]
+    [InlineData("48:00:00", "48h or with 48d")]
+    [InlineData("00:30", "00m30s or 00h30m")]
+    [InlineData("1M", "minutes or months")]
+    public void An_ambiguous_time_is_refused_with_both_meanings(string text, string meanings)
     {
-        using var silo = Silo($"CasPaxos:EraseInterval={text}");
-
-        Assert.StartsWith($"CasPaxos:EraseInterval is '{text}', which means {meaning}", Assert.Single(silo.Validate()));
-        Assert.Equal(TimeSpan.Parse(text, CultureInfo.InvariantCulture), silo.Get<CasPaxosOptions>().EraseInterval);
+        Assert.Contains(meanings, Refusal($"CasPaxos:EraseInterval={text}"));
+        Assert.Contains(meanings, Refusal($"{Storage}:ExpireAfter={text}"));
+        Assert.Contains(meanings, Refusal(
+            $"{Storage}:ExpiryRules:0:GrainType=note", $"{Storage}:ExpiryRules:0:ExpireAfter={text}"));
     }
 
     [Theory]
     [InlineData("CasPaxos:TombstoneAge=6M", "is '6M', but must be a time with its unit")]
     [InlineData("CasPaxos:Coordination:SessionDuration=long", "must be a time with its unit")]
-    [InlineData("CasPaxos:Timeout=30", "That is 30 days.")]
+    [InlineData("CasPaxos:Timeout=30", "It could mean 30s or 30d.")]
     [InlineData("CasPaxos:ValueBytesMax=4M", "must be a number of bytes")]
     [InlineData("CasPaxos:ValueBytesMax=4GiB", "must be 0 to 2147483647")]
     [InlineData("CasPaxos:VerifyRate=1.000", "must be a whole number")]
