@@ -48,9 +48,20 @@ internal static class ChangeLogCommand
         }
 
         var cluster = new ClusterLogs(service.Client, Patience);
-        IReadOnlyList<ReplicaLog> logs = wanted is null
-            ? await cluster.ReadAsync(context.Token)
-            : await cluster.SetAsync(wanted == "on", service.FindMember, context.Token);
+        IReadOnlyList<ReplicaLog> logs;
+        try
+        {
+            logs = wanted is null
+                ? await cluster.ReadAsync(context.Token)
+                : await cluster.SetAsync(wanted == "on", service.FindMember, context.Token);
+        }
+        catch (OperationCanceledException) when (wanted is not null && context.Interruption.Happened)
+        {
+            throw new CommandFailedException(
+                ExitCodes.Interrupted,
+                $"Interrupted. The logs of some replicas may be {wanted} already. To continue, repeat the command.");
+        }
+
         var isIncomplete = logs.Any(static log => log.State == ChangeLogState.Incomplete);
         var hasProblems = isIncomplete || logs.Any(static log => log.Problem is not null);
         return context.Finish(

@@ -85,7 +85,12 @@ internal static partial class CommandRunner
     public static (int ExitCode, string Message) Explain(Exception failure, bool interrupted) => failure switch
     {
         CommandFailedException { ExitCode: ExitCodes.Interrupted } => (ExitCodes.Interrupted, failure.Message),
-        _ when interrupted => (ExitCodes.Interrupted, "Interrupted. Nothing was changed."),
+        CommandFailedException { ExitCode: ExitCodes.Unknown }
+            or AdminException { Failure: AdminFailure.OutcomeUnknown } when interrupted =>
+            (ExitCodes.Interrupted, $"Interrupted. {failure.Message}"),
+
+        // Only the command itself can know that it has changed nothing.
+        _ when interrupted => (ExitCodes.Interrupted, "Interrupted. Any changes that the command has made remain."),
         CommandFailedException known => (known.ExitCode, known.Message),
         AdminException known => (ExitCodes.Of(known.Failure), known.Message),
         OutputFailedException lost => (lost.ExitCode, lost.Message),

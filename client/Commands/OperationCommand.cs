@@ -224,6 +224,11 @@ internal static class OperationCommand
                 operation.Id, operation.RetryPosition ?? ETag.Absent, CommandRunner.Sentence(failure));
             return report.Print(unknown, context.Interruption.Happened);
         }
+        catch (Exception failure) when (context.Interruption.Happened && failure is not OutputFailedException)
+        {
+            // A read, or a change that was not sent: the cases above have taken all others.
+            throw new CommandFailedException(ExitCodes.Interrupted, "Interrupted. Nothing was changed.");
+        }
     }
 
     /// <summary>

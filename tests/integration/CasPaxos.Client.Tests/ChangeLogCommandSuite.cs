@@ -47,6 +47,29 @@ public abstract class ChangeLogCommandSuite(DatabaseProduct product) : IAsyncLif
 
     [SkippableFact]
     [Trait("Category", "Slow")]
+    public async Task An_interrupted_command_says_that_logs_may_be_gone()
+    {
+        await using var cluster = await StartAsync(product, count: 3);
+        var withoutLog = await CountTablesAsync();
+        await cluster.SucceedAsync([.. Log, "on"]);
+        await cluster[2].Server.PauseAsync(); // The command then waits for the last replica.
+        using var command = CliProcess.Start(
+            [.. Log, "off", .. cluster.Direct.SelectMany(server => new[] { "--direct", cluster.OwnerOf(server) })]);
+        await Eventually.HoldsAsync(async () => await CountTablesAsync() == withoutLog);
+
+        command.Interrupt();
+        await command.SaidAsync("Interrupted.");
+        await cluster[2].Server.ResumeAsync();
+
+        var interrupted = await command.EndAsync();
+        Assert.Equal(130, interrupted.ExitCode);
+        Assert.Contains("may be off already", interrupted.Errors, StringComparison.Ordinal);
+
+        Task<long> CountTablesAsync() => cluster[0].CountAsync("information_schema.tables", Database);
+    }
+
+    [SkippableFact]
+    [Trait("Category", "Slow")]
     public async Task With_the_log_a_bad_write_is_undone_and_a_cluster_is_restored_to_the_moment_before_it()
     {
         await using var cluster = await StartAsync(product, count: 4);
