@@ -71,7 +71,7 @@ internal static partial class CommandLineProgram
     {
         try
         {
-            await Console.Error.WriteLineAsync(Redaction.Apply(mistake));
+            await Console.Error.WriteLineAsync(Printer.MessageOf(mistake));
         }
         catch (IOException)
         {

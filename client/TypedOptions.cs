@@ -11,13 +11,22 @@ namespace CasPaxos.Client;
 /// </summary>
 internal static class TypedOptions
 {
+    private const string Key = "KEY";
+
     public static void AddReaders(Command command)
     {
         command.Subcommands.ToList().ForEach(AddReaders);
         command.Options.ToList().ForEach(AddReader);
-        foreach (var argument in command.Arguments.OfType<Argument<string>>().Where(static one => IsPath(one.Name)))
+        foreach (var argument in command.Arguments.OfType<Argument<string>>())
         {
-            argument.CustomParser ??= ReadPath;
+            if (IsPath(argument.Name))
+            {
+                argument.CustomParser ??= ReadPath;
+            }
+            else if (argument.Name == Key)
+            {
+                argument.CustomParser ??= ReadKey;
+            }
         }
     }
 
@@ -60,6 +69,9 @@ internal static class TypedOptions
             case Option<string?> path when IsPath(option):
                 path.CustomParser ??= ReadPath;
                 break;
+            case Option<string?> { HelpName: Key } key:
+                key.CustomParser ??= ReadKey;
+                break;
             case Option<FileInfo?> file:
                 file.CustomParser ??= result => ReadFile(option, result);
                 break;
@@ -75,6 +87,8 @@ internal static class TypedOptions
         option.HelpName == "SECONDS" || option.Name == "--seconds" ? TimeSpan.FromSeconds(1)
         : option.Name.EndsWith("-ms", StringComparison.Ordinal) ? TimeSpan.FromMilliseconds(1)
         : null;
+
+    private static string ReadKey(ArgumentResult result) => PrintedKey.Read(TextOf(result));
 
     private static string ReadPath(ArgumentResult result)
     {
@@ -122,7 +136,9 @@ internal static class TypedOptions
 
     private static int Refuse(Option option, ArgumentResult result, string kind)
     {
-        result.AddError($"Cannot parse argument '{TextOf(result)}' for option '{option.Name}' as {kind}.");
+        var text = TextOf(result);
+        var doubt = UnitOf(option) is null ? null : DurationText.FindDoubt(text);
+        result.AddError($"Cannot parse argument '{text}' for option '{option.Name}' as {kind}.{doubt}");
         return 0;
     }
 }

@@ -32,8 +32,8 @@ internal static class ListCommand
     {
         var command = new Command(
             "list",
-            "Lists the registers that exist, one per line: key, tab, ETag. Control characters in keys are escaped. " +
-            "The list is not a snapshot: each line was true when it was read.")
+            "Lists the registers that exist, one per line: key, tab, ETag. Commands take each key as it is " +
+            "printed. The list is not a snapshot: each line was true when it was read.")
         {
             Prefix, Limit, After,
         };
@@ -70,7 +70,7 @@ internal static class ListCommand
             {
                 foreach (var register in page.Registers)
                 {
-                    context.Printer.Line($"{ShellText.Escape(register.Key.Text)}\t{register.ETag}");
+                    context.Printer.Line($"{PrintedKey.Write(register.Key.Text)}\t{register.ETag}");
                 }
 
                 foreach (var (key, problem) in page.Unreadable)

@@ -45,6 +45,8 @@ internal sealed class OutcomeReport(CommandContext context, string command, Regi
         return exitCode;
     }
 
+    private string Key => ShellText.Escape(key.Text);
+
     private bool IsRead => operation.Change.IsRead;
 
     private int CodeOf(Outcome outcome) => outcome switch
@@ -83,13 +85,13 @@ internal sealed class OutcomeReport(CommandContext context, string command, Regi
     {
         Outcome.Applied { Recovered: true } =>
             "An earlier attempt had applied it; others may have changed the register since.",
-        Outcome.Applied applied => IsRead && !applied.Current.Exists ? $"Register '{key}' does not exist." : null,
+        Outcome.Applied applied => IsRead && !applied.Current.Exists ? $"Register '{Key}' does not exist." : null,
         Outcome.Refused refused => Refusal(refused),
         Outcome.Unavailable unavailable => IsRead
             ? $"Unavailable. Try again later. {unavailable.Reason}"
             : $"Unavailable, nothing was changed. Try again later. {unavailable.Reason}",
         Outcome.Unknown unknown =>
-            $"Unknown: operation {unknown.Id} may be applied to register '{key}' or not. {unknown.Reason}\n" +
+            $"Unknown: operation {unknown.Id} may be applied to register '{Key}' or not. {unknown.Reason}\n" +
             $"To find out, run this command. It never applies the operation twice (since {unknown.RetryPosition}):",
         Outcome.Faulted faulted => $"Failed, nothing was changed: {CommandRunner.Sentence(faulted.Exception)}",
     };
@@ -104,15 +106,15 @@ internal sealed class OutcomeReport(CommandContext context, string command, Regi
 
         return refused.Reason switch
         {
-            RefusalReason.Absent => $"Register '{key}' does not exist: there is nothing to delete.",
-            RefusalReason.Exists => $"Refused: register '{key}' exists; {at}.",
+            RefusalReason.Absent => $"Register '{Key}' does not exist: there is nothing to delete.",
+            RefusalReason.Exists => $"Refused: register '{Key}' exists; {at}.",
             RefusalReason.ETagMismatch =>
-                $"Refused: register '{key}' does not have the expected ETag; {at}. Read it again, and decide.",
-            RefusalReason.NotANumber => $"Refused: register '{key}' does not contain a number; {at}.",
-            RefusalReason.Overflow => $"Refused: the sum does not fit into 64 bits; register '{key}' is unchanged.",
-            RefusalReason.TooLarge => $"Refused: the value would be over the limit; register '{key}' is unchanged.",
-            RefusalReason.Fenced => $"Refused: '{key}' is unchanged. {Registers.RegisterFencedException.Explanation}",
-            _ => $"Refused by the change; register '{key}' is unchanged; {at}.",
+                $"Refused: register '{Key}' does not have the expected ETag; {at}. Read it again, and decide.",
+            RefusalReason.NotANumber => $"Refused: register '{Key}' does not contain a number; {at}.",
+            RefusalReason.Overflow => $"Refused: the sum does not fit into 64 bits; register '{Key}' is unchanged.",
+            RefusalReason.TooLarge => $"Refused: the value would be over the limit; register '{Key}' is unchanged.",
+            RefusalReason.Fenced => $"Refused: '{Key}' is unchanged. {Registers.RegisterFencedException.Explanation}",
+            _ => $"Refused by the change; register '{Key}' is unchanged; {at}.",
         };
     }
 

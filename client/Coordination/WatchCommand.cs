@@ -76,8 +76,8 @@ internal static class WatchCommand
     private static string Describe(WatchEvent next) => next switch
     {
         WatchEvent.Changed(var key, { Exists: true } state, var position) =>
-            $"put\t{ShellText.Escape(key.Text)}\t{position}\t{ShellText.Escape($"{ValueText.Of(state.Payload)}")}",
-        WatchEvent.Changed(var key, _, var position) => $"delete\t{ShellText.Escape(key.Text)}\t{position}",
+            $"put\t{PrintedKey.Write(key.Text)}\t{position}\t{ShellText.Escape($"{ValueText.Of(state.Payload)}")}",
+        WatchEvent.Changed(var key, _, var position) => $"delete\t{PrintedKey.Write(key.Text)}\t{position}",
         _ => "synced",
     };
 }

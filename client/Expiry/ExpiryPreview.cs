@@ -92,7 +92,8 @@ internal sealed class ExpiryPreview(CommandContext context)
         DurationText.Read(text) is { } age && age >= AgeRule.AgeMin && age <= AgeRule.AgeMax
             ? TimeSpan.FromSeconds(Math.Ceiling(age.TotalSeconds))
             : throw CommandFailedException.Usage(
-                $"--after is {ShellText.Quote(text)}, but must be a time of 10 s to 10,000 days, such as 30d or 12h.");
+                $"--after is {ShellText.Quote(text)}, but must be a time of 10 s to 10,000 days, such as 30d or 12h." +
+                DurationText.FindDoubt(text));
 
     private static IEnumerable<string> Describe(StorageForecast forecast)
     {
@@ -138,7 +139,7 @@ internal sealed class ExpiryPreview(CommandContext context)
         }
         else
         {
-            context.Printer.Line($"{ShellText.Escape(key)}\t{due:u}");
+            context.Printer.Line($"{PrintedKey.Write(key)}\t{due:u}");
         }
     }
 

@@ -65,7 +65,7 @@ internal static class VerifyCommand
                     shown.Add(finding);
                     context.Printer.Detail(
                         $"{Job.NameOf(finding.State)}\treplica {finding.Slot}\t" +
-                        ShellText.Escape(finding.Key) + (finding.Repaired ? "\trepaired" : ""));
+                        PrintedKey.Write(finding.Key) + (finding.Repaired ? "\trepaired" : ""));
                 }
             }
         }

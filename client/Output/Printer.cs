@@ -45,7 +45,7 @@ internal sealed class Printer : IDisposable
     /// <param name="share">From 0 to 1; null if the total is not known.</param>
     public void Progress(string text, double? share)
     {
-        if (!_bar.TryDraw(text, share))
+        if (!_bar.TryDraw(ShellText.Reveal(text), share))
         {
             Note(text);
         }
@@ -59,16 +59,20 @@ internal sealed class Printer : IDisposable
     }
 
     /// <summary>
-    /// Prints bytes without changes. On a terminal, adds a line break if needed, so that the prompt is on its own line.
+    /// Prints bytes without changes. A terminal gets escapes for what it would obey or hide, and a line break if
+    /// needed, so that the prompt is on its own line.
     /// </summary>
     public void Raw(ReadOnlyMemory<byte> bytes)
     {
         _bar.Erase();
-        Results.Write(bytes.Span);
-        if (!Console.IsOutputRedirected && !bytes.Span.EndsWith("\n"u8))
+        if (_results is null ? Console.IsOutputRedirected : Console.IsErrorRedirected)
         {
-            Results.Write("\n"u8);
+            Results.Write(bytes.Span);
+            return;
         }
+
+        var text = ShellText.Reveal(Encoding.UTF8.GetString(bytes.Span));
+        Results.Write(Encoding.UTF8.GetBytes(text.EndsWith('\n') ? text : text + "\n"));
     }
 
     /// <summary>Prints one JSON object on one line.</summary>
@@ -82,9 +86,8 @@ internal sealed class Printer : IDisposable
             json.WriteEndObject();
         }
 
-        _bar.Erase();
-        Results.Write(buffer.WrittenSpan);
-        Results.Write("\n"u8);
+        buffer.Write("\n"u8);
+        Raw(buffer.WrittenMemory);
     }
 
     /// <summary>Creates a JSON writer that streams to standard output.</summary>
@@ -101,14 +104,17 @@ internal sealed class Printer : IDisposable
         try
         {
             _bar.Erase();
-            var message = Redaction.Apply(Console.IsErrorRedirected ? text : ShellText.Reveal(text));
-            Console.Error.WriteLine(message + (command is null ? "" : $"\n  {command}"));
+            Console.Error.WriteLine(MessageOf(text) + (command is null ? "" : $"\n  {command}"));
         }
         catch (IOException)
         {
             // The exit code still reports the most important part.
         }
     }
+
+    /// <summary>Returns a message as standard error gets it.</summary>
+    public static string MessageOf(string text) =>
+        Console.IsErrorRedirected ? Redaction.Apply(text) : ShellText.Reveal(Redaction.Apply(text));
 
     /// <summary>Writes bytes as text if they are UTF-8, otherwise as base64, together with the encoding.</summary>
     public static void WriteValue(Utf8JsonWriter json, ReadOnlyMemory<byte> value)

@@ -7,7 +7,8 @@ internal sealed class TextTable(params string[] header)
 {
     private readonly List<string[]> _rows = [header];
 
-    public void Add(params string[] row) => _rows.Add(row);
+    /// <summary>A cell may be a user's text, whose line break would look like another row.</summary>
+    public void Add(params string[] row) => _rows.Add(Array.ConvertAll(row, ShellText.Escape));
 
     /// <summary>The lines of the table, without trailing blanks.</summary>
     public IEnumerable<string> Lines()

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using System.Text.Json;
 
 namespace CasPaxos.Orleans.Admin;
 
@@ -18,13 +19,14 @@ internal static class ShellText
             ? WindowsWords.Quote(word, WindowsWords.IsInPowerShell)
             : QuoteForPosix(word);
 
-    /// <summary>The shell makes each hidden character from its bytes, so the terminal gets none.</summary>
+    /// <summary>The shell makes control and hidden characters from their bytes, so the terminal gets none.</summary>
     private static string QuoteForPosix(string word) =>
         word.Length > 0 && word.All(letter => char.IsAsciiLetterOrDigit(letter) || "-_./:=,@%+".Contains(letter))
             ? word
             : "'" + string.Concat(word.EnumerateRunes().Select(static letter =>
                 letter.Value == '\'' ? "'\\''"
-                : !KeepsHidden && IsHidden(letter) ? $"'\"$(printf '{string.Concat(InOctal(letter))}')\"'"
+                : IsCommand(letter) || (!KeepsHidden && IsHidden(letter))
+                    ? $"'\"$(printf '{string.Concat(InOctal(letter))}')\"'"
                 : letter.ToString())) + "'";
 
     private static IEnumerable<string> InOctal(Rune letter) =>
@@ -38,12 +40,30 @@ internal static class ShellText
         && Rune.GetUnicodeCategory(letter)
             is UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator;
 
+    /// <summary>True for a control character that does more than end a line or a column.</summary>
+    private static bool IsCommand(Rune letter) => Rune.IsControl(letter) && letter.Value is not ('\n' or '\t');
+
     /// <summary>
-    /// Escapes control characters, hidden characters and backslashes, so that a key stays one field of one line.
+    /// Makes a text one field of one line, by escaping control and hidden characters. Backslashes stay as they are. For
+    /// a program, JSON gets blanks in place of its line breaks and tabs, so that it stays the same JSON.
     /// </summary>
     public static string Escape(string text)
     {
-        if (!text.AsSpan().ContainsAnyExceptInRange(' ', '~') && !text.Contains('\\'))
+        if (KeepsHidden && text.AsSpan().ContainsAny('\n', '\r', '\t') && IsJson(text))
+        {
+            text = text.Replace('\n', ' ').Replace('\r', ' ').Replace('\t', ' ');
+        }
+
+        return Escape(text, static letter => Rune.IsControl(letter) || (!KeepsHidden && IsHidden(letter)));
+    }
+
+    /// <summary>Escapes what a terminal would obey or hide, in a text that keeps its lines and columns.</summary>
+    public static string Reveal(string text) => string.Join("\r\n", text.Split("\r\n").Select(
+        static part => Escape(part, static letter => IsCommand(letter) || IsHidden(letter))));
+
+    private static string Escape(string text, Func<Rune, bool> isEscaped)
+    {
+        if (!text.AsSpan().ContainsAnyExceptInRange(' ', '~'))
         {
             return text;
         }
@@ -53,24 +73,36 @@ internal static class ShellText
         foreach (var letter in text.EnumerateRunes())
         {
             var plain = units[..letter.EncodeToUtf16(units)];
-            _ = letter.Value switch
-            {
-                '\\' => escaped.Append(@"\\"),
-                '\n' => escaped.Append(@"\n"),
-                '\r' => escaped.Append(@"\r"),
-                '\t' => escaped.Append(@"\t"),
-                _ when Rune.IsControl(letter) || (!KeepsHidden && IsHidden(letter)) => escaped.Append(CodeOf(letter)),
-                _ => escaped.Append(plain),
-            };
+            _ = isEscaped(letter) ? escaped.Append(CodeOf(letter)) : escaped.Append(plain);
         }
 
         return escaped.ToString();
     }
 
-    /// <summary>Escapes only hidden characters, for a terminal.</summary>
-    public static string Reveal(string text) => string.Concat(
-        text.EnumerateRunes().Select(static letter => IsHidden(letter) ? CodeOf(letter) : letter.ToString()));
+    /// <summary>A number with a line break is more likely a line of text.</summary>
+    private static bool IsJson(string text)
+    {
+        if (text.AsSpan().TrimStart() is not ['{' or '[' or '"', ..])
+        {
+            return false;
+        }
 
-    private static string CodeOf(Rune letter) =>
-        string.Concat(letter.ToString().Select(static unit => $"\\u{(int)unit:x4}"));
+        var json = new Utf8JsonReader(Encoding.UTF8.GetBytes(text), new JsonReaderOptions { MaxDepth = int.MaxValue });
+        try
+        {
+            return json.Read() && json.TrySkip() && !json.Read();
+        }
+        catch (JsonException)
+        {
+            return false;
+        }
+    }
+
+    private static string CodeOf(Rune letter) => letter.Value switch
+    {
+        '\n' => @"\n",
+        '\r' => @"\r",
+        '\t' => @"\t",
+        _ => string.Concat(letter.ToString().Select(static unit => $"\\u{(int)unit:x4}")),
+    };
 }

@@ -28,11 +28,12 @@ public sealed class TextTests
     [InlineData("two words", "'two words'")]
     [InlineData("it's", "'it'\\''s'")]
     [InlineData("a\u202Eb", "'a'\"$(printf '\\342\\200\\256')\"'b'")]
+    [InlineData("a\eb", "'a'\"$(printf '\\33')\"'b'")]
     public void A_word_survives_a_shell(string word, string quoted) => Assert.Equal(quoted, ShellText.Quote(word));
 
     [Fact]
-    public void A_key_is_one_field_of_one_line() =>
-        Assert.Equal(@"a\tb\nc\\d\u0000", ShellText.Escape("a\tb\nc\\d\0"));
+    public void A_text_is_one_field_of_one_line() =>
+        Assert.Equal(@"a\tb\nc\d\u0000", ShellText.Escape("a\tb\nc\\d\0"));
 
     [Theory]
     [InlineData("a\u202Eb\u2066\u200F\u061C", @"a\u202eb\u2066\u200f\u061c")]

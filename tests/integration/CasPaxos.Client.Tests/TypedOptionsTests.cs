@@ -8,6 +8,9 @@ public sealed class TypedOptionsTests
     [Theory]
     [InlineData("status", "--timeout", "2m", "120")]
     [InlineData("status", "--timeout", "0.5", "0.5")]
+    [InlineData("status", "--timeout", "30", "30")]
+    [InlineData("status", "--timeout", "00:05:00", "300")]
+    [InlineData("list", "--after", @"$'a\tb'", "a\tb")]
     [InlineData("status", "--token-file", "'/no/token'", "/no/token")]
     [InlineData("init", "--wait", "1m30s", "90")]
     [InlineData("bench", "--value-bytes", "4KiB", "4096")]
@@ -23,6 +26,8 @@ public sealed class TypedOptionsTests
 
     [Theory]
     [InlineData("status", "--timeout", "1,5", "a time with its unit")]
+    [InlineData("status", "--timeout", "2M", "minutes or months")]
+    [InlineData("init", "--wait", "24:00:00", "24h or with 24d")]
     [InlineData("init", "--wait", "500ms", "a whole number")]
     [InlineData("bench", "--value-bytes", "4GiB", "at most 2147483647")]
     public void An_unclear_value_is_refused(string command, string option, string text, string remedy) =>
