@@ -57,7 +57,7 @@ internal sealed class ValueSource
             if (stdin && OperatingSystem.IsWindows() && !Console.IsInputRedirected)
             {
                 return await Task.Run(WindowsConsole.ReadTyped, cancellationToken).WaitAsync(cancellationToken)
-                    ?? throw new CommandFailedException(ExitCodes.Interrupted, "Interrupted. Nothing was changed.");
+                    ?? throw new OperationCanceledException();
             }
 
             // On Windows, the file could otherwise not be read while a program has it open for writing.
@@ -65,6 +65,10 @@ internal sealed class ValueSource
                 ? Console.OpenStandardInput()
                 : File.Open(file!, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
             return await ReadAsync(stream, cancellationToken);
+        }
+        catch (OperationCanceledException)
+        {
+            throw new CommandFailedException(ExitCodes.Interrupted, "Interrupted. Nothing was changed.");
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)
         {
