@@ -140,7 +140,8 @@ public sealed class MirrorTests(ShopFixture fixture) : IDisposable
         var refused = await ShopFixture.RunCommandAsync(fixture.Shop, 2, final);
 
         Assert.Contains("another key prefix: 1, such as archive/", refused.Text, StringComparison.Ordinal);
-        await ShopFixture.RunCommandAsync(fixture.Shop, 0, [.. final, "--key-prefix=grains", "--key-prefix=archive"]);
+        await ShopFixture.RunCommandAsync(
+            fixture.Shop, 0, [.. final, "--key-prefix=grains", "--key-prefix=archive", "--distinct-keys=state"]);
     }
 
     [SkippableFact]
