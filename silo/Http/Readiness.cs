@@ -23,6 +23,7 @@ internal sealed record ReadinessReport(
     IReadOnlyList<SlotHealth>? Slots)
 {
     private const string StoreProblem = "A store or a certificate needs attention; the silos' logs say why.";
+    private const string EvictionProblem = "An eviction is refused, so grains may be unavailable; the log says why.";
 
     /// <summary>True if one more node may stop.</summary>
     public bool MayStop => StopObstacle is null;
@@ -52,10 +53,14 @@ internal sealed record ReadinessReport(
     /// <summary>Which replicas the cluster lacks. It is among the warnings too.</summary>
     private string? ReplicaWarning { get; init; }
 
+    /// <summary>Which silos are not evicted, with their names. It is among the warnings too.</summary>
+    private string? EvictionWarning { get; init; }
+
     /// <summary>The part for callers without rights: it contains no messages of databases or sockets.</summary>
     public ReadinessReport WithoutPlaces() => this with
     {
         Problem = FindPublicProblem(),
+        Warnings = [.. Warnings.Select(warning => warning == EvictionWarning ? EvictionProblem : warning)],
         Slots = Slots?.Select(slot => slot with
         {
             Problem = slot.Reachable ? null : PublicProblems.NotServing,
@@ -91,6 +96,7 @@ internal sealed record ReadinessReport(
         var (clock, continuous) = (Find(ClockHealth.Name)?.Clock?.Warning, Find(BackupHealth.ContinuousName)?.Backup);
         var jobs = Find(JobStatusInfo.HealthName)?.Jobs;
         var replicas = Find("replicas")?.Replicas;
+        var evictions = Find(RegisterHealth.EvictionsName)?.Evictions;
         var problem = string.Join(' ', problems.Select(entry => entry.Description));
         return new ReadinessReport(
             report.Status != HealthStatus.Unhealthy,
@@ -106,6 +112,7 @@ internal sealed record ReadinessReport(
             ClockWarning = clock,
             JobWarning = jobs,
             ReplicaWarning = replicas,
+            EvictionWarning = evictions,
             Teams = service?.Teams,
             Warnings =
             [
@@ -114,7 +121,7 @@ internal sealed record ReadinessReport(
                     .Append(clock)
                     .Append(jobs)
                     .Append(replicas)
-                    .Append(Find(RegisterHealth.EvictionsName)?.Evictions)
+                    .Append(evictions)
                     .Append(backup is { NeedsAttention: true } ? $"{backup}" : null)
                     .Append(continuous is { NeedsAttention: true } ? $"{continuous}" : null).OfType<string>(),
             ],

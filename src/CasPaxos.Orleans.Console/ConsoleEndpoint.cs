@@ -47,6 +47,7 @@ internal sealed class ConsoleEndpoint
             ["GET download"] = register.DownloadAsync,
             ["POST repair"] = register.RepairAsync,
             ["GET edit"] = edit.ShowAsync,
+            ["POST edit"] = edit.ResumeAsync,
             ["POST review"] = edit.ReviewAsync,
             ["POST save"] = edit.SaveAsync,
             ["GET delete"] = edit.ConfirmDeleteAsync,
@@ -62,7 +63,8 @@ internal sealed class ConsoleEndpoint
             ["POST move"] = streams.MoveAsync,
             ["POST resend"] = streams.ResendAsync,
             ["GET operation"] = operation.ReadAsync,
-            ["POST operation"] = operation.PutAsync,
+            ["POST operation"] = operation.ConfirmPutAsync,
+            ["POST put"] = operation.PutAsync,
         };
 
         T Create<T>(params object[] parts) => ActivatorUtilities.CreateInstance<T>(services, parts);

@@ -19,6 +19,9 @@ internal sealed class SignIn(AccessControl access, IHostEnvironment environment,
     private const int SignInsPerTokenMax = 100;
     private const int FormBytesMax = 8 * 1024;
 
+    private const string Ended =
+        "Your sign-in has ended, so nothing was saved or changed. Sign in, and make the change again.";
+
     private static readonly TimeSpan Lifetime = TimeSpan.FromHours(12);
 
     private readonly Lock _gate = new();
@@ -44,18 +47,25 @@ internal sealed class SignIn(AccessControl access, IHostEnvironment environment,
         var ticket = Find(visit.Context.Request.Cookies[CookieOf(visit)] ?? "");
         if (ticket is null || Identify(visit, ticket.Token, count: false) is not { Problem: null } caller)
         {
-            return Form(visit, visit.IsPost ? "cluster" : visit.Address, problem: null);
+            // The form is not kept, because a stranger could have sent it.
+            return !visit.IsPost ? Form(visit, visit.Address, problem: null)
+                : Form(visit, FindReturn(visit), visit.Page is "sign-out" ? null : Ended);
         }
 
         (visit.Caller, visit.Proof) = (caller, ticket.Proof);
         await visit.ReadFormAsync(visit.IsAdmin ? int.MaxValue : FormBytesMax);
         if (visit.IsPost && !AreEqual(visit.Field(Visit.ProofField), ticket.Proof))
         {
-            throw new UnauthorizedAccessException("The form does not belong to this sign-in. Load its page again.");
+            throw new UnauthorizedAccessException(
+                "The form does not belong to this sign-in, so nothing was saved or changed. Load its page again.");
         }
 
         return visit is { IsPost: true, Page: "sign-out" } ? SignOut(visit, ticket) : null;
     }
+
+    /// <summary>Returns the page that shows what a refused form was about.</summary>
+    private static string FindReturn(Visit visit) =>
+        visit.Query("key") is [_, ..] key ? Parts.Url("register", ("key", key)) : "cluster";
 
     /// <summary>Cookies ignore ports, and several silos may share a machine.</summary>
     private static string CookieOf(Visit visit) => $"caspaxos-console-{visit.Context.Request.Host.Port}";

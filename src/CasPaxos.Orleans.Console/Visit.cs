@@ -39,8 +39,8 @@ internal sealed class Visit(HttpContext context)
 
     public CancellationToken Aborted => context.RequestAborted;
 
-    /// <summary>Keys travel in addresses, because forms change line breaks.</summary>
-    public RegisterKey Key => new(Query("key"));
+    /// <summary>Keys travel in addresses, because forms change line breaks. Only a typed one is in the form.</summary>
+    public RegisterKey Key => new(Query("key") is [_, ..] key ? key : Field("key"));
 
     /// <summary>Returns a prefix, or the widest part of it that the caller may read.</summary>
     public string FindReadable(string prefix) => Caller.Grants.Select(static grant => grant.Prefix).Append(prefix)

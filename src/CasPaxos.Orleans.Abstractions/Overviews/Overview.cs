@@ -125,6 +125,8 @@ internal sealed record Overview(
         ],
         Teams = TeamHealth.WithoutPlaces(Teams),
         Change = Change is null ? null : Change with { By = "an admin" },
+        Evictions = Evictions?.Select(static note =>
+            note with { Silo = "a silo", By = "a silo", Reason = "An admin can see why." }).ToList(),
         History = null,
     };
 }

@@ -27,7 +27,12 @@ async function refresh() {
   } else if (!answer.ok) {
     return page.querySelector("#offline + p").textContent;
   } else if (live.checked) {
-    live.dataset.next = page.getElementById("live").dataset.next;
+    // The next address has the ETag of a register, so it changes when a notice about that register is outdated.
+    const next = page.getElementById("live").dataset.next;
+    if (next !== live.dataset.next) {
+      document.querySelector("[data-passing]")?.remove();
+    }
+    live.dataset.next = next;
     document.querySelectorAll("[data-live]").forEach(part => update(part, page.getElementById(part.id)));
   }
 }

@@ -38,13 +38,15 @@ internal sealed class DetailPage(
         return await ShowAsync(visit, notice: null);
     }
 
-    public async Task<IResult> ShowAsync(Visit visit, Html? notice)
+    /// <summary>A passing notice describes the register, so a live page removes it at the next change.</summary>
+    public async Task<IResult> ShowAsync(Visit visit, Html? notice, bool isPassing = false)
     {
         // An ordinary read could repair the very copies that the visitor wants to see.
         var read = await registers.PeekAsync(visit);
         var copies = visit.IsAdmin ? await Inspection.TakeAsync(registers.Client, visit.Key, visit.Aborted) : null;
         var body = H($"""
-            {notice}<p class="key">{Code(visit.Key)}</p><div id="register" data-live>
+            {(isPassing ? H($"<div data-passing>{notice}</div>") : notice)}
+            <p class="key">{Code(visit.Key)}</p><div id="register" data-live>
             <div>{(read is null ? NotAgreed(visit) : await ValueAsync(visit, read))}</div>
             {(copies is null ? null : Copies(visit, copies))}</div>
             """);
@@ -67,7 +69,7 @@ internal sealed class DetailPage(
         var result = !copies.MayRepair ? "No copy is certainly the newest one. 'caspaxos inspect' says what to do."
             : current == default ? "The repair found no quorum, or lost against a writer. Try again."
             : $"{current.Count} of {configuration.Slots} replicas now hold the current record.";
-        return await ShowAsync(visit, Notice(result, isGood: current == configuration.All));
+        return await ShowAsync(visit, Notice(result, isGood: current == configuration.All), isPassing: true);
     }
 
     private static Html NotAgreed(Visit visit) => H($"""

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
-using System.Text;
 using CasPaxos.Acceptors;
 using CasPaxos.Changes;
 using Microsoft.AspNetCore.Http;
@@ -15,7 +14,6 @@ internal sealed class OperationPage(VisitorRegisters registers)
 {
     private const string Caller = "You";
     private const string Proposer = "Proposer";
-    private const int FormsMax = 1000;
 
     /// <summary>
     /// Each trace has its own proposer, which no admission limits, and which can outbid real writers.
@@ -27,7 +25,6 @@ internal sealed class OperationPage(VisitorRegisters registers)
     /// <summary>How long the page waits for slots that the operation did not need.</summary>
     private static readonly TimeSpan StragglersMax = TimeSpan.FromSeconds(2);
 
-    private readonly List<Guid> _sentForms = [];
     private int _running;
 
     public async Task<IResult> ReadAsync(Visit visit)
@@ -43,29 +40,32 @@ internal sealed class OperationPage(VisitorRegisters registers)
         return Show(visit, visit.Key, Draw(outcome, steps));
     }
 
+    public async Task<IResult> ConfirmPutAsync(Visit visit)
+    {
+        registers.DemandWrite(visit, visit.Key);
+        var value = EditPage.ReadValue(visit);
+        registers.Client.Catalog.Validate(new Change.Put(value));
+        var state = await registers.ReadAsync(visit);
+        var buttons = H($"""
+            <button>{(state.Exists ? $"Overwrite version {state.ETag.Version}" : "Create")}</button>
+            {Link("Cancel", "operation")}
+            """);
+        var body = EditPage.Confirmation(visit, "put", state, value, buttons);
+        return EditPage.Frame(visit, "Put", body) with { Section = "Operation" };
+    }
+
+    /// <summary>The put needs the state that was confirmed, so a reload of its result writes nothing.</summary>
     public async Task<IResult> PutAsync(Visit visit)
     {
-        var form = Guid.Parse(visit.Field("form"));
-        lock (_sentForms)
-        {
-            // A reload of the result would otherwise write the old value again.
-            _sentForms.Add(!_sentForms.Contains(form) ? form : throw new InvalidOperationException(
-                "This form was already sent, so the put was not repeated. Open the page Operation again."));
-            _sentForms.RemoveRange(0, Math.Max(0, _sentForms.Count - FormsMax));
-        }
-
-        var (key, steps) = (new RegisterKey(visit.Field("key")), new ConcurrentQueue<Step>());
-        var put = new Change.Put(Encoding.UTF8.GetBytes(visit.Field("value")));
+        var (key, steps) = (visit.Key, new ConcurrentQueue<Step>());
+        var put = new Change.CompareAndSwap(EditPage.Expected(visit), EditPage.ReadValue(visit));
         var outcome = await registers.ChangeAsync(visit, key, put, operation => TraceAsync(key, operation, steps));
         return Show(visit, key, Draw(outcome, steps));
     }
 
     private static Page Show(Visit visit, RegisterKey? key, Html? result)
     {
-        var put = H($"""
-            {Hidden("form", Guid.NewGuid())}{Input("Key to overwrite", "key")}{Input("New value", "value")}
-            <button>Put</button>
-            """);
+        var put = H($"""{Input("Key to overwrite", "key")}{Input("New value", "value")}<button>Put</button>""");
         return new(visit, "Operation", H($"""
             <p class="hint">The operation is real, and has a new proposer. So a put needs two rounds here.
             An application's further changes of a register need only the second.</p><div class="cards">

@@ -39,6 +39,9 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
         await Expect(admin.Page.Locator(".notice.degraded").First).ToContainTextAsync("Degraded: 2 of 3");
         await Expect(admin.Page.Locator("tr:has(.badge.bad:text-is('down'))")).ToContainTextAsync("unknown");
         await admin.CheckAsync("degraded");
+        await using var tenant = await cluster.OpenAsync("cluster", ConsoleCluster.Tenant);
+        await tenant.SeesAsync("Evictions");
+        Assert.DoesNotMatch("silo-|web-0|127.0.0.1", await tenant.Main.InnerHTMLAsync());
         await cluster.PutAsync("lagging", "new");
         await admin.Page.GotoAsync("register?key=lagging");
         await admin.SeesAsync("no answer");
@@ -93,9 +96,9 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
         await admin.PressAsync("Save", "nothing was saved");
         await Expect(admin.Page.Locator("del, ins")).ToHaveTextAsync(["figs", "plums"]);
         await admin.CheckAsync("review");
-        await admin.PressAsync("Save", "at version 4");
+        await admin.PressAsync("Save over their change", "at version 4");
         await admin.Page.ReloadAsync();
-        await admin.SeesAsync("already has this value");
+        await admin.SeesAsync("already had this value");
 
         await admin.PressAsync("Delete", "Delete version 4");
         await cluster.PutAsync("basket/ada", "rival");
@@ -103,6 +106,29 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
         await admin.PressAsync("Delete", "Delete version 5");
         await admin.PressAsync("Delete version 5", "does not exist");
         await admin.PressAsync("Create", "This is base64");
+    }
+
+    [SkippableFact]
+    public async Task The_way_back_to_the_editor_hides_no_conflict_and_a_notice_ends_with_its_version()
+    {
+        await cluster.PutAsync("back", "first");
+        await using var admin = await cluster.OpenAsync("edit?key=back");
+        await admin.FillAsync("Value", "mine");
+        await admin.PressAsync("Review", "Expected ETag");
+        await cluster.PutAsync("back", "theirs");
+
+        await admin.Page.GoBackAsync();
+        await Expect(admin.Page.Locator("textarea")).ToHaveValueAsync("mine");
+        await admin.PressAsync("Review", "Somebody has changed the register");
+        await admin.PressAsync("Edit again", "This is base64");
+        await Expect(admin.Page.Locator("textarea")).ToHaveValueAsync("mine");
+        await admin.PressAsync("Review", "Somebody has changed the register");
+        await admin.PressAsync("Save over their change", "at version 3");
+        await admin.Page.WaitForLoadStateAsync();
+        await cluster.PutAsync("back", "elsewhere");
+
+        await admin.SeesAsync("elsewhere");
+        await Expect(admin.Main).Not.ToContainTextAsync("Applied");
     }
 
     [SkippableFact]
@@ -211,14 +237,16 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
         await admin.FillAsync("Key to overwrite", "greeting");
         await admin.FillAsync("New value", "hello");
 
-        await admin.PressAsync("Put", "Applied");
+        await admin.PressAsync("Put", "0 → 5 bytes");
+        await admin.CheckAsync("put");
+        await admin.PressAsync("Create", "Applied");
 
         await Expect(admin.Main).ToContainTextAsync(
             new Regex(@"to Replica 2: prepare (\d+\.\w{8}).*promised.*accept \1.*accepted.*Proposer to You: applied"));
         Assert.Equal("hello", Encoding.UTF8.GetString(await cluster.ReadAsync("greeting")));
         await admin.CheckPicturedAsync("operation");
         await admin.Page.ReloadAsync();
-        await admin.SeesAsync("not repeated");
+        await admin.SeesAsync("Refused");
         await admin.PressAsync("Operation", "Key to read");
         await admin.FillAsync("Key to read", "greeting");
         await admin.PressAsync("Read", "Proposer to Replica 0: read");

@@ -28,6 +28,29 @@ public sealed class ReadinessReportTests
         Assert.Equal(("Degraded", false, Obstacle), (report.Status, report.MayStop, report.StopObstacle));
     }
 
+    [Fact]
+    public async Task Only_admins_see_the_name_of_a_silo_whose_eviction_is_refused()
+    {
+        var time = new ManualClock();
+        using var looks = new HealthLooks(new HealthSources([new Source(), new RefusedEviction()]), time);
+        var readiness = new ReadinessCheck(looks, [], time);
+
+        var report = await ReadinessReport.ReadAsync(
+            new Checks(readiness, before: static () => { }), readiness, [], default, default);
+
+        Assert.Contains("web-1", Assert.Single(report.Warnings));
+        Assert.StartsWith("An eviction is refused", Assert.Single(report.WithoutPlaces().Warnings));
+        Assert.DoesNotContain("web-1", $"{report.WithoutPlaces().Problem}");
+    }
+
+    private sealed class RefusedEviction : IHealthSource
+    {
+        public string Name => RegisterHealth.EvictionsName;
+
+        public Task<RegisterHealth> AskAsync(CancellationToken cancellationToken) =>
+            Task.FromResult(new RegisterHealth(true, []) { Evictions = "Silo web-1 is not evicted." });
+    }
+
     private sealed class Source : IHealthSource
     {
         public string Name => "service";
