@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
+using CasPaxos;
 using CasPaxos.Local;
-using CasPaxos.Registers;
 using CasPaxos.Silo;
 
 WindowsConsole.Prepare();
@@ -54,9 +54,9 @@ local.SetAction((parsed, _) => LocalCommand.RunAsync(
     parsed.GetValue(data), parsed.GetValue(store) == Postgres));
 root.Add(local);
 
-// The parser would quote an overlong word whole, and compare it with each name for a suggestion.
+// The parser would quote a password or an overlong word, and compare that with each name for a suggestion.
 var line = root.Parse(args);
-if (line.Action is ParseErrorAction && args.Any(static word => word.Length > MessageText.WordLengthMax))
+if (line.Action is ParseErrorAction && args.Any(static word => Redaction.Apply(word) != word))
 {
     return ConsoleText.Complain(line.Errors[0].Message, ExitCodes.WrongSettings);
 }

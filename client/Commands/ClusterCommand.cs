@@ -1,6 +1,7 @@
 using System.CommandLine;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Databases;
 using CasPaxos.Registers.Membership;
 using CasPaxos.Weighing;
 using static CasPaxos.Client.ChangeOptions;
@@ -283,7 +284,7 @@ internal static class ClusterCommand
 
     /// <summary>The error does not quote the text, which may contain a password.</summary>
     internal static string ReadNewMember(CommandContext context) =>
-        RequiredText(context, With) is var text && (NodeAccess.IsAddress(text.Trim()) || text.Contains('='))
+        RequiredText(context, With) is var text && (NodeAccess.IsAddress(text.Trim()) || ConnectionForms.IsMeant(text))
             ? text.Trim()
             : throw CommandFailedException.Usage(
                 "--with is neither the address of a node, which begins with http:// or https://, nor a connection " +

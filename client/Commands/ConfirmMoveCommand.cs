@@ -3,6 +3,7 @@ using System.Data.Common;
 using CasPaxos.AdoNet;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Postgres;
+using CasPaxos.Registers.Databases;
 using Npgsql;
 
 namespace CasPaxos.Client;
@@ -94,7 +95,7 @@ internal static class ConfirmMoveCommand
 
         try
         {
-            connection.ConnectionString = remainder;
+            connection.ConnectionString = ConnectionForms.ForDriver(remainder);
             return connection;
         }
         catch (Exception failure) when (failure is ArgumentException or FormatException)

@@ -233,7 +233,8 @@ internal closed record ConnectionSettings(ConnectionOrigin Origin, TimeSpan Time
         try
         {
             return string.IsNullOrEmpty(file) ? null
-                : File.ReadAllText(PathText.Read(file)) is var text && !string.IsNullOrWhiteSpace(text) ? text
+                : SmallFile.ReadText(PathText.Read(file), SmallFile.SecretBytesMax) is var text
+                    && !string.IsNullOrWhiteSpace(text) ? text
                 : throw CommandFailedException.Usage($"The {what} file '{file}' is empty.");
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)

@@ -1,7 +1,8 @@
 using System.Data.Common;
 using System.Text.RegularExpressions;
 using CasPaxos.AdoNet;
-using Npgsql;
+using CasPaxos.Postgres;
+using CasPaxos.Registers.Databases;
 
 namespace CasPaxos.Client;
 
@@ -43,12 +44,12 @@ internal static partial class ConnectionText
                 return MaskUnknown(connectionString);
             }
 
-            var settings = new NpgsqlConnectionStringBuilder(remainder);
+            var settings = Connections.Read(remainder);
             settings.Password = settings.Password is null ? null : Redaction.Mask;
             settings.SslPassword = settings.SslPassword is null ? null : Redaction.Mask;
             return settings.ConnectionString;
         }
-        catch (Exception failure) when (failure is ArgumentException or FormatException or KeyNotFoundException)
+        catch (Exception failure) when (ConnectionKeywords.IsUnreadable(failure))
         {
             return Redaction.Mask;
         }
@@ -95,14 +96,15 @@ internal static partial class ConnectionText
     /// </summary>
     public static string[] SplitIfAllAreSlots(string text) =>
         Split(text) is { Length: > 1 } parts
-        && Array.TrueForAll(parts, static part => NodeAccess.IsAddress(part) || HostKey().IsMatch(part))
+        && Array.TrueForAll(
+            parts, static part => NodeAccess.IsAddress(part) || PostgresUri.Is(part) || HostKey().IsMatch(part))
             ? parts
             : [text];
 
     /// <summary>Other drivers have many keywords for secrets, so only those stay that are known to be none.</summary>
     private static string MaskUnknown(string connectionString)
     {
-        var settings = new DbConnectionStringBuilder { ConnectionString = connectionString };
+        var settings = new DbConnectionStringBuilder { ConnectionString = ConnectionForms.ForDriver(connectionString) };
         foreach (var keyword in settings.Keys.Cast<string>().Where(static one => !PublicKey().IsMatch(one)).ToList())
         {
             settings[keyword] = Redaction.Mask;

@@ -7,6 +7,7 @@ using CasPaxos.Orleans.Health;
 using CasPaxos.Partitions;
 using CasPaxos.Postgres;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Databases;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Membership;
 using CasPaxos.Registers.Slots;
@@ -175,7 +176,7 @@ internal sealed class DirectService : IRegisterService
                 return await store.ProbeAsync(cancellationToken) is { Server: not null } or { IsRefusing: true };
             }
 
-            var text = ConnectionInvariant.Split(connectionString).Remainder;
+            var text = ConnectionForms.ForDriver(ConnectionInvariant.Split(connectionString).Remainder);
             var settings = new NpgsqlConnectionStringBuilder(text) { Timeout = 3, Pooling = false };
             try
             {

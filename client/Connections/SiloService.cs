@@ -250,7 +250,7 @@ internal sealed class SiloService : IRegisterService
     {
         try
         {
-            return new NpgsqlConnectionStringBuilder(connectionString);
+            return Connections.Read(connectionString);
         }
         catch (Exception failure) when (ConnectionKeywords.IsUnreadable(failure))
         {

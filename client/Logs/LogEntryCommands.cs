@@ -8,9 +8,12 @@ namespace CasPaxos.Client;
 /// <summary>Appends, reads and follows the entries of a log.</summary>
 internal static class LogEntryCommands
 {
+    /// <summary>A short line takes many times its size in memory, so the limit of a value is not enough.</summary>
+    private const int LinesMax = 1_000_000;
+
     private static readonly Option<bool> Lines = new("--lines")
     {
-        Description = "Makes each line of the value an entry. All are appended together.",
+        Description = "Makes each line of the value an entry. All are appended together. At most 1,000,000 lines.",
     };
 
     private static readonly Option<long?> At = new("--at")
@@ -89,6 +92,13 @@ internal static class LogEntryCommands
         var lines = new List<ReadOnlyMemory<byte>>();
         for (text = text.Span.StartsWith(Encoding.UTF8.Preamble) ? text[3..] : text; !text.IsEmpty;)
         {
+            if (lines.Count == LinesMax)
+            {
+                throw CommandFailedException.Usage(
+                    $"--lines takes at most {LinesMax} lines, and the value has more. Nothing was appended. Split " +
+                    "it, and append the parts one after the other.");
+            }
+
             var end = text.Span.IndexOf((byte)'\n');
             var line = end < 0 ? text : text[..end];
             lines.Add(line.Span.EndsWith((byte)'\r') ? line[..^1] : line);

@@ -1,4 +1,5 @@
 using System.Reflection;
+using CasPaxos.Postgres;
 using Npgsql;
 
 namespace CasPaxos.Silo;
@@ -26,7 +27,8 @@ internal static class ClusteringTables
     private static async Task<string> InWordsAsync(
         string connectionString, Func<NpgsqlConnectionStringBuilder, Task> work)
     {
-        var settings = new NpgsqlConnectionStringBuilder(connectionString) { Pooling = false };
+        var settings = Connections.Read(connectionString);
+        settings.Pooling = false;
         var place = $"{settings.Host}:{settings.Port}/{settings.Database ?? settings.Username}";
         try
         {

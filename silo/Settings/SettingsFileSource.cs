@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using CasPaxos.Registers.Maintenance;
 using Microsoft.Extensions.Configuration.Json;
 
 namespace CasPaxos.Silo;
@@ -24,15 +25,15 @@ internal sealed class SettingsFileSource(Action<string> warn) : JsonConfiguratio
         public override void Load(Stream stream)
         {
             var path = Source.FileProvider!.GetFileInfo(Source.Path!).PhysicalPath!;
-            using var reader = new StreamReader(stream);
-            var text = reader.ReadToEnd();
+            var text = "";
             try
             {
+                text = SmallFile.ReadText(stream, SmallFile.DocumentBytesMax);
                 using var copy = new MemoryStream(Encoding.UTF8.GetBytes(text));
                 base.Load(copy);
             }
-            catch (Exception failure)
-                when (_hasLoaded && failure is FormatException or JsonException or InvalidOperationException)
+            catch (Exception failure) when (_hasLoaded
+                && failure is FormatException or JsonException or InvalidOperationException or FileTooLargeException)
             {
                 warn($"{SettingsFiles.Explain(path, text, failure)} Its earlier settings stay in use.");
                 return;

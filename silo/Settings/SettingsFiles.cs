@@ -1,11 +1,25 @@
 using System.Text;
 using System.Text.Json;
+using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Silo;
 
 /// <summary>Explains why .NET cannot read a settings file. It quotes no value, because that may be a secret.</summary>
 internal static class SettingsFiles
 {
+    private const string Names = "appsettings*.json";
+
+    /// <summary>Checks the files beside the program, which .NET reads by itself and without a limit.</summary>
+    /// <exception cref="SettingsException">A file is too large.</exception>
+    public static void CheckSizes(string folder)
+    {
+        if (new DirectoryInfo(folder).EnumerateFiles(Names)
+            .FirstOrDefault(static file => file.Length > SmallFile.DocumentBytesMax) is { } large)
+        {
+            throw new SettingsException([$"{large}: {new FileTooLargeException(SmallFile.DocumentBytesMax).Message}"]);
+        }
+    }
+
     /// <summary>Returns the file, the place of the mistake and the remedy, as far as they can be found.</summary>
     public static string Explain(Exception failure)
     {
@@ -13,9 +27,10 @@ internal static class SettingsFiles
         {
             // .NET names the file only in its message.
             var path = new[] { Environment.CurrentDirectory, AppContext.BaseDirectory }
-                .SelectMany(static folder => Directory.EnumerateFiles(folder, "appsettings*.json"))
+                .SelectMany(static folder => Directory.EnumerateFiles(folder, Names))
                 .FirstOrDefault(file => failure.Message.Contains($"'{file}'", StringComparison.Ordinal));
-            return path is null ? ConsoleText.Describe(failure) : Explain(path, File.ReadAllText(path), failure);
+            return path is null ? ConsoleText.Describe(failure)
+                : Explain(path, SmallFile.ReadText(path, SmallFile.DocumentBytesMax), failure);
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {
@@ -26,6 +41,11 @@ internal static class SettingsFiles
     /// <summary>Does the same for a file whose text is known.</summary>
     public static string Explain(string path, string text, Exception failure)
     {
+        if (failure is FileTooLargeException)
+        {
+            return $"{path}: {failure.Message}";
+        }
+
         if (string.IsNullOrWhiteSpace(text))
         {
             return $"{path} is empty. Write the settings into it, or {{}} if they all come from elsewhere.";

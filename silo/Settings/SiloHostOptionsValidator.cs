@@ -4,7 +4,6 @@ using CasPaxos.Orleans.Direct;
 using CasPaxos.Postgres;
 using CasPaxos.Registers.Databases;
 using Microsoft.Extensions.Options;
-using Npgsql;
 
 namespace CasPaxos.Silo;
 
@@ -100,7 +99,7 @@ internal sealed class SiloHostOptionsValidator(bool hasAccessRules) : IValidateO
     {
         try
         {
-            if (string.IsNullOrEmpty(new NpgsqlConnectionStringBuilder(connectionString).Host))
+            if (string.IsNullOrEmpty(Connections.Read(connectionString).Host))
             {
                 errors.AddError("names no host.", setting);
             }

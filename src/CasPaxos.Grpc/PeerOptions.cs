@@ -86,8 +86,9 @@ public sealed record PeerOptions
         return Uri.TryCreate(node, UriKind.Absolute, out var address)
             && address.Scheme == scheme && address.PathAndQuery == "/"
             ? null
-            : $"'{node}' is not the address of a node. {(Security.Tls is null ? "Without" : "With")} TLS, the " +
-                $"address must be {scheme}://host:port. An IPv6 address needs brackets: {scheme}://[fd00::5]:7070.";
+            : $"'{Redaction.OfName(node)}' is not the address of a node. " +
+                $"{(Security.Tls is null ? "Without" : "With")} TLS, the address must be {scheme}://host:port. " +
+                $"An IPv6 address needs brackets: {scheme}://[fd00::5]:7070.";
     }
 
     internal static void CheckRange(TimeSpan value, TimeSpan least, TimeSpan most, string name)

@@ -1,5 +1,6 @@
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.AdoNet;
+using CasPaxos.Registers.Databases;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -55,6 +56,7 @@ public static class CasPaxosAdoNetSiloBuilderExtensions
         // These are the registrations of AddAdoNetGrainStorage, except that the storage does not take part in the
         // silo's start.
         configure(builder.Services.AddOptions<AdoNetGrainStorageOptions>(name));
+        builder.Services.PostConfigure<AdoNetGrainStorageOptions>(name, options => CheckConnection(name, options));
         builder.Services.AddTransient<IConfigurationValidator>(services => new AdoNetGrainStorageOptionsValidator(
             services.GetRequiredService<IOptionsMonitor<AdoNetGrainStorageOptions>>().Get(name), name));
         builder.Services.ConfigureNamedOptionForLogging<AdoNetGrainStorageOptions>(name);
@@ -67,5 +69,22 @@ public static class CasPaxosAdoNetSiloBuilderExtensions
         builder.Services.AddGrainStorage(
             name, static (services, key) => new DeferredAdoNetStorage(AdoNetGrainStorageFactory.Create(services, key)));
         return builder;
+    }
+
+    /// <summary>Orleans passes the text on as it is, and the errors of its driver would appear in our log.</summary>
+    private static void CheckConnection(string name, AdoNetGrainStorageOptions options)
+    {
+        try
+        {
+            if (options.ConnectionString is { } text && new StorageDatabase(options, serviceId: "").CanRead)
+            {
+                options.ConnectionString = ConnectionForms.ForDriver(text);
+            }
+        }
+        catch (FormatException wrong)
+        {
+            throw new OrleansConfigurationException(
+                $"The connection string of grain storage '{name}' cannot be read: {wrong.Message}.");
+        }
     }
 }

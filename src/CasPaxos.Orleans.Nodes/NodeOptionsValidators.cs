@@ -134,8 +134,8 @@ internal sealed class NodeOptionsValidator(IOptions<CasPaxosOptions> registers, 
         if (!options.Nodes.Contains(options.Node) || !CasPaxosClusterOptions.IsAddress(options.Node))
         {
             errors.AddError(
-                $"'{options.Node}' is not one of the addresses in {nameof(options.Nodes)}. Write it exactly as " +
-                $"there. For a spare, set {nameof(options.CanBeSpare)}.",
+                $"'{Redaction.OfName(options.Node)}' is not one of the addresses in {nameof(options.Nodes)}. " +
+                $"Write it exactly as there. For a spare, set {nameof(options.CanBeSpare)}.",
                 nameof(options.Node));
         }
         else if (options.SlotIn(registers) is null)
@@ -209,7 +209,8 @@ internal static class NodeAddresses
             if (same.Count() > 1)
             {
                 errors.AddError(
-                    $"'{same.Key}' occurs {same.Count()} times, but each replica needs its own node.", setting);
+                    $"'{Redaction.OfName(same.Key)}' occurs {same.Count()} times, but each replica needs its own node.",
+                    setting);
             }
 
             if (peers.FindProblem(same.Key) is { } problem)

@@ -90,7 +90,7 @@ internal sealed partial class SiloNode
     /// <inheritdoc/>
     public string? FindProblem(string address) => _cluster.Nodes.Contains(address)
         ? null
-        : $"'{address}' is not one of the {nameof(_cluster.Nodes)} in {nameof(CasPaxosClusterOptions)}.";
+        : $"'{Redaction.OfName(address)}' is not one of the Nodes in {nameof(CasPaxosClusterOptions)}.";
 
     /// <inheritdoc/>
     public ISlotStore Find(string address, int slot)

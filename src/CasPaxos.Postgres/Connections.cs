@@ -18,6 +18,10 @@ internal static partial class Connections
     /// <summary>The driver's upper limit.</summary>
     private const int PoolSizeMax = 1024;
 
+    /// <summary>Reads a user's connection string or URI. Show <see cref="Explain"/> instead of an exception.</summary>
+    public static NpgsqlConnectionStringBuilder Read(string connectionString) =>
+        new(ConnectionForms.ForDriver(connectionString));
+
     /// <summary>Reads a connection string and refuses what would make an acceptor unsafe.</summary>
     /// <exception cref="ArgumentException">The string is malformed, or names several servers.</exception>
     public static NpgsqlConnectionStringBuilder Parse(
@@ -26,7 +30,7 @@ internal static partial class Connections
         NpgsqlConnectionStringBuilder settings;
         try
         {
-            settings = new NpgsqlConnectionStringBuilder(connectionString);
+            settings = Read(connectionString);
         }
         catch (Exception failure) when (ConnectionKeywords.IsUnreadable(failure))
         {

@@ -7,7 +7,7 @@ namespace CasPaxos.Registers;
 internal static partial class MessageText
 {
     /// <summary>Above the length of any key and of usual paths, which are thus quoted whole.</summary>
-    public const int WordLengthMax = 2000;
+    private const int WordLengthMax = 2000;
 
     /// <summary>Limits a quotation that has blanks in it. Lists of many mistakes stay below this.</summary>
     private const int LengthMax = 16_000;

@@ -39,7 +39,7 @@ internal sealed record AdoNetDriver(string Invariant, string Package, string Fac
             // Where a semicolon is missing, the rest of the connection string follows, with its password.
             (invariant.Contains('=', StringComparison.Ordinal)
                 ? "needs a semicolon after its invariant. "
-                : $"has the unknown invariant '{invariant}'. ") +
+                : $"has the unknown invariant '{Redaction.OfName(invariant)}'. ") +
             $"Use {Postgres} for PostgreSQL, {All[0].Invariant} or " +
             $"{All[1].Invariant} for MariaDB and MySQL, or {All[2].Invariant} or {All[3].Invariant} for SQL Server.");
 

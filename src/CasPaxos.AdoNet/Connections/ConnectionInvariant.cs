@@ -1,4 +1,5 @@
 using System.Data.Common;
+using CasPaxos.Registers.Databases;
 
 namespace CasPaxos.AdoNet;
 
@@ -21,7 +22,7 @@ internal static class ConnectionInvariant
     /// <exception cref="ArgumentException">The text has another one.</exception>
     public static string Join(string? invariant, string text)
     {
-        if (string.IsNullOrWhiteSpace(invariant))
+        if (string.IsNullOrWhiteSpace(invariant) || (IsPostgres(invariant) && PostgresUri.Is(text)))
         {
             return text;
         }
@@ -31,7 +32,8 @@ internal static class ConnectionInvariant
             return own.Equals(invariant.Trim(), StringComparison.OrdinalIgnoreCase)
                 ? text
                 : throw new ArgumentException(
-                    $"The connection string has {Keyword}={own}, but the setting is '{invariant}'. Keep one.");
+                    $"The connection string has {Keyword}={Redaction.OfName(own)}, but the setting is " +
+                    $"'{Redaction.OfName(invariant)}'. Keep one.");
         }
 
         return $"{new DbConnectionStringBuilder { [Keyword] = invariant.Trim() }.ConnectionString};{text}";

@@ -150,7 +150,8 @@ internal sealed class FileContents
             try
             {
                 path = PathText.Read(path);
-                return string.IsNullOrWhiteSpace(path) ? null : new(setting, path, File.ReadAllBytes(path), null);
+                return string.IsNullOrWhiteSpace(path) ? null
+                    : new(setting, path, SmallFile.ReadBytes(path, SmallFile.DocumentBytesMax), null);
             }
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)
             {

@@ -42,7 +42,7 @@ internal static class ContextFile
     {
         try
         {
-            using var document = JsonDocument.Parse(File.ReadAllBytes(path));
+            using var document = JsonDocument.Parse(SmallFile.ReadBytes(path, SmallFile.DocumentBytesMax));
 
             // Read the version first, because the other fields depend on it.
             return document.RootElement.ValueKind == JsonValueKind.Object

@@ -58,7 +58,7 @@ internal sealed class OptionsCheck<TOptions, TValidator>(string name) : OptionsC
             options, services.GetRequiredService<ILoggerFactory>().CreateLogger(SettingsWarnings.Category));
         var result = ActivatorUtilities.CreateInstance<TValidator>(services).Validate(name, options);
         var failures = SettingsWarnings.FindRefusals(options).Concat(result.Failures ?? [])
-            .Select(MessageText.Shorten).ToList();
+            .Select(Redaction.Apply).ToList();
         return failures is [] ? null : new OptionsValidationException(name, typeof(TOptions), failures);
     }
 

@@ -11,7 +11,6 @@ namespace CasPaxos.Orleans.Validation;
 internal static class SettingsText
 {
     private const string FileSuffix = "File";
-    private const int FileLengthMax = 64 * 1024;
 
     /// <summary>
     /// Addresses and the like. Ids keep their white space: trimmed, they would name other data than the one that is
@@ -111,14 +110,11 @@ internal static class SettingsText
     private static string Read(IConfigurationSection key)
     {
         var path = PathText.Read(key.Value!);
-        string problem;
+        var problem = "is empty";
         try
         {
-            using var reader = new StreamReader(path);
-            var text = new char[FileLengthMax + 1];
-            var content = new string(text, 0, reader.ReadBlock(text));
-            problem = content.Length > FileLengthMax ? $"has more than {FileLengthMax} characters" : "is empty";
-            if (content.Length <= FileLengthMax && !string.IsNullOrWhiteSpace(content))
+            var content = SmallFile.ReadText(path, SmallFile.SecretBytesMax);
+            if (!string.IsNullOrWhiteSpace(content))
             {
                 return content;
             }
@@ -127,11 +123,14 @@ internal static class SettingsText
         {
             problem = failure is UnauthorizedAccessException ? "is a folder, or this user may not read it"
                 : failure is FileNotFoundException or DirectoryNotFoundException ? "does not exist"
+                : failure is FileTooLargeException ? $"has more than {SmallFile.SecretBytesMax} bytes"
                 : "cannot be read";
         }
 
         // The secret itself may have been put here by mistake. So only a text that looks like a path is quoted.
-        var quoted = path.Length < 32 || path is ['/' or '.', ..] or [_, ':', ..] ? $" '{path}'" : "";
+        var quoted = path is ['/' or '.', ..] or [_, ':', ..] ? $" '{path}'"
+            : path.Length < 32 ? $" '{Redaction.OfName(path)}'"
+            : "";
         throw new OrleansConfigurationException(
             $"{key.Path}: the file{quoted} {problem}. Name a file that contains only the value.");
     }

@@ -75,6 +75,9 @@ internal sealed record DatabaseReference(int Slot, string Setting, DatabaseRefer
     /// <summary>The ADO.NET driver; null if the connection string or the data source shows it.</summary>
     public string? Invariant { get; init; }
 
+    /// <summary>The name or the key, for messages.</summary>
+    private string? Name => Redaction.OfName(Text);
+
     /// <summary>
     /// Returns what is wrong with the reference, and what to do; null if it is valid. The text contains no secrets.
     /// </summary>
@@ -139,14 +142,14 @@ internal sealed record DatabaseReference(int Slot, string Setting, DatabaseRefer
         : services.GetService<IConfiguration>()?.GetConnectionString(Text!) is { Length: > 0 } found
             ? found
             : throw new ArgumentException(
-                $"there is no connection string named '{Text}'. Set ConnectionStrings:{Text} in the configuration.");
+                $"there is no connection string named '{Name}'. Set ConnectionStrings:{Name} in the configuration.");
 
     /// <summary>Returns the data source with the key. The service container disposes it.</summary>
     private DbDataSource FindDataSource(IServiceProvider services) =>
         services.GetKeyedService<NpgsqlDataSource>(Text)
             ?? services.GetKeyedService<DbDataSource>(Text)
             ?? throw new ArgumentException(
-                $"there is no {nameof(NpgsqlDataSource)} with the key '{Text}'. Add it to the services, such as with " +
-                $"services.AddKeyedSingleton<{nameof(NpgsqlDataSource)}>(\"{Text}\", …). For another product, add a " +
+                $"there is no {nameof(NpgsqlDataSource)} with the key '{Name}'. Add it to the services, such as with " +
+                $"services.AddKeyedSingleton<{nameof(NpgsqlDataSource)}>(\"{Name}\", …). For another product, add a " +
                 $"{nameof(DbDataSource)}.");
 }

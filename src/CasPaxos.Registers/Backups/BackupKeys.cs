@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Registers.Backups;
 
@@ -12,7 +13,6 @@ internal sealed class BackupKeys
     public const int IdBytes = 8;
 
     private const int KeyCharsMin = 32;
-    private const int FileBytesMax = 64 * 1024;
     private const string Advice = "Make a key with: openssl rand -hex 32";
 
     private readonly List<(string Id, byte[] Key)> _keys;
@@ -86,11 +86,7 @@ internal sealed class BackupKeys
     {
         try
         {
-            using var reader = new StreamReader(path);
-            var text = new char[FileBytesMax];
-            return reader.ReadBlock(text) is < FileBytesMax and var length
-                ? new string(text, 0, length)
-                : throw new FormatException($"The key file '{path}' has over {FileBytesMax} characters. {Advice}");
+            return SmallFile.ReadText(path, SmallFile.SecretBytesMax);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)
         {

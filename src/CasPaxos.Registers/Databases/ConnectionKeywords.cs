@@ -12,9 +12,10 @@ internal static partial class ConnectionKeywords
         "AllowPublicKeyRetrieval", "AllowUserVariables", "AllowZeroDateTime", "CharacterSet", "CharSet",
         "ConnectionTimeout", "ConnectTimeout", "ConvertZeroDateTime", "Database", "DataSource", "DefaultCommandTimeout",
         "Encrypt", "GuidFormat", "Host", "InitialCatalog", "IntegratedSecurity", "MaximumPoolSize", "MaxPoolSize",
-        "MinimumPoolSize", "MinPoolSize", "MultipleActiveResultSets", "OldGuids", "Pooling", "Port", "SearchPath",
-        "Server", "SslCa", "SslMode", "Timeout", "TreatTinyAsBoolean", "Trusted_Connection", "TrustServerCertificate",
-        "UseAffectedRows", "User", "UserId", "Username",
+        "MinimumPoolSize", "MinPoolSize", "MultipleActiveResultSets", "Multiplexing", "OldGuids", "Pooling", "Port",
+        "SearchPath", "Server", "SslCa", "SslMode", "Timeout", "TreatTinyAsBoolean", "Trusted_Connection",
+        "TrustServerCertificate", "UseAffectedRows", "User", "UserId", "Username",
+        "WriteCoalescingBufferThresholdBytes",
     };
 
     /// <summary>True for what the drivers throw if they cannot read a connection string.</summary>
@@ -22,17 +23,21 @@ internal static partial class ConnectionKeywords
         or KeyNotFoundException or OverflowException or NotSupportedException or InvalidOperationException
         or InvalidCastException;
 
-    /// <param name="text">A connection string that the driver has refused.</param>
+    /// <param name="text">A connection string that the driver or <see cref="ConnectionForms"/> has refused.</param>
     /// <param name="newSettings">Returns empty settings of that driver.</param>
     /// <returns>A clause without a full stop.</returns>
     public static string Explain(string text, Func<DbConnectionStringBuilder> newSettings)
     {
-        var pairs = new DbConnectionStringBuilder();
-        if (!Succeeds(() => pairs.ConnectionString = text))
+        try
         {
-            return "it is not a list of keyword=value with semicolons between. A value with a semicolon needs quotes";
+            text = ConnectionForms.ForDriver(text);
+        }
+        catch (FormatException wrong)
+        {
+            return wrong.Message;
         }
 
+        var pairs = new DbConnectionStringBuilder { ConnectionString = text };
         var beforePassword = Password().Split(text, count: 2)[0];
         foreach (var keyword in pairs.Keys.Cast<string>())
         {

@@ -11,6 +11,8 @@ public sealed class ConnectionTextTests
     [InlineData(" host = db0 ; Port=3307; Initial Catalog=app; INVARIANT = mysqlconnector ;", "mysql://db0:3307/app")]
     [InlineData("Invariant=MySql.Data.MySqlClient;Server=db0;Database=app", "mysql://db0:3306/app")]
     [InlineData(@"Invariant=Microsoft.Data.SqlClient;Data Source=db0\one;Database=app", @"sqlserver://db0\one/app")]
+    [InlineData("Host=db0;Database=app;Username=CN=a,O=b;Options=-c app.password=x", "db0:5432/app")]
+    [InlineData("Host=/run/my db0;Database=app;Password=a password=b", "/run/my db0:5432/app")]
     [InlineData("Invariant=Npgsql;Host=db0;Database=app", "db0:5432/app")]
     [InlineData("Host=db0;Database=app;Password='Invariant=MySqlConnector'", "db0:5432/app")]
     public void The_address_shows_the_product_and_leads_to_the_same_database(string text, string address)
@@ -33,7 +35,18 @@ public sealed class ConnectionTextTests
     [InlineData("Invariant=MySqlConnector;Server=db0;Database=app;Port=x", "'Port' is an unknown keyword, or has a")]
     [InlineData("Server=db0;Database=app;Uid=a;Pwd=b;AllowPublicKeyRetrieval=true", "'AllowPublicKeyRetrieval' is an")]
     [InlineData("Server=db0;Database=app;SslMode=None", "begin it with 'Invariant=MySql.Data.MySqlConnector;'")]
-    [InlineData("mysql://app:s3cret@db0/app?ssl=1", "is not shown")]
+    [InlineData("mysql://app:s3cret@db0/app?ssl=1", "a URI must begin with postgresql://")]
+    [InlineData("postgresql://app:s3cret@db0/app", "not a URI of the form postgresql://user:password@host")]
+    [InlineData("Host=db0;Password=a;Multiplexing=true", "'Multiplexing' is an unknown keyword")]
+    [InlineData("host=db0 user=app password=s3cret", "Put semicolons")]
+    [InlineData("host=/run/pg\nsecret=s3cret", "Put semicolons")]
+    [InlineData("Host=db0;Username=appPassword=s3cret", "Put semicolons")]
+    [InlineData("Host=db0;Database=app,pasword = s3cret", "Put semicolons")]
+    [InlineData("Host=db0;Options=-c a=b password=s3cret", "Put semicolons")]
+    [InlineData("Host=app:s3cret@db0", "Put semicolons")]
+    [InlineData("Host=db0;Database=postgres://app:s3cret@db0/app", "A URI needs no keyword")]
+    [InlineData("Invariant=MySqlConnector;Server=db0;Database=app Pwd=s3cret", "Put semicolons")]
+    [InlineData("Invariant=Microsoft.Data.SqlClient;Database=app;Server=db0 Password=s3cret", "Put semicolons")]
     public void A_text_that_cannot_work_is_refused_with_its_remedy_and_without_its_password(string text, string remedy)
     {
         var refusal = Assert.Throws<ArgumentException>(() => Replicas.StoresOf($"{text};Password=s3cret"));
@@ -70,9 +83,11 @@ public sealed class ConnectionTextTests
             Replicas.StoresOf("Invariant=MySqlConnector;Server=db0;Database=app"), "sqlserver://db1/app", 1));
     }
 
-    [Fact]
-    public void Two_different_invariants_are_refused() => Assert.Throws<ArgumentException>(
-        () => ConnectionInvariant.Join("Npgsql", "Invariant=MySqlConnector;Server=db0"));
+    [Theory]
+    [InlineData("Invariant=MySqlConnector;Server=db0")]
+    [InlineData("Invariant=Npgsql Host=db0 Password=s3cret")]
+    public void Two_different_invariants_are_refused(string text) => Assert.DoesNotContain(
+        "s3cret", Assert.Throws<ArgumentException>(() => ConnectionInvariant.Join("Npgsql", text)).Message);
 
     [Fact]
     public void Any_password_reaches_the_driver_unchanged()

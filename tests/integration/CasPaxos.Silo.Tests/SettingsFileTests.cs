@@ -96,6 +96,43 @@ public sealed class SettingsFileTests : IDisposable
     }
 
     [Fact]
+    public async Task A_file_of_400_MB_is_refused_at_the_start_and_changes_nothing_later()
+    {
+        File.WriteAllText(_scope.PathOf("appsettings.json"), """{ "Name": "first" }""");
+        var (settings, warnings) = Load();
+        using (var file = File.OpenWrite(_scope.PathOf("appsettings.json")))
+        {
+            file.SetLength(400_000_000);
+        }
+
+        settings.Reload();
+        var (exitCode, said) = await RunAsync("run");
+
+        Assert.Equal("first", settings["Name"]);
+        Assert.Matches("16,777,216 bytes.*earlier settings stay", Assert.Single(warnings));
+        Assert.Matches("appsettings.json.*16,777,216 bytes", said);
+        Assert.Equal(ExitCodes.WrongSettings, exitCode);
+        Assert.Throws<SettingsException>(() => SettingsFiles.CheckSizes(_scope.PathOf()));
+    }
+
+    [Theory]
+    [InlineData("init --CasPaxos:Slots:0:ConnectionStringFile=db0", "Put semicolons")]
+    [InlineData("init --Silo:Clustering=AdoNet --Silo:ClusteringConnectionStringFile=db0", "Put semicolons")]
+    [InlineData("run --Silo:Clustering=CasPaxos --Silo:ClusteringDatabasesFile:0=db0", "Put semicolons")]
+    [InlineData("run --CasPaxos:Slots:0:ConnectionString=host=127.0.0.1 password=opensesame", "password=***")]
+    [InlineData("local postgresql://ada:opensesame@127.0.0.1:1", "ada:***@")]
+    public async Task The_password_of_a_malformed_connection_string_is_not_shown(string command, string advice)
+    {
+        await File.WriteAllTextAsync(_scope.PathOf("db0"), "host=127.0.0.1\nport=1\npassword=opensesame\n");
+
+        var (exitCode, said) = await RunAsync(command);
+
+        Assert.Contains(advice, said);
+        Assert.DoesNotContain("opensesame", said);
+        Assert.Equal(ExitCodes.WrongSettings, exitCode);
+    }
+
+    [Fact]
     public void A_value_that_another_encoding_has_damaged_gets_a_warning()
     {
         File.WriteAllText(_scope.PathOf("appsettings.json"), """/* für */ { "Zone": "zürich" }""", Encoding.Latin1);
