@@ -120,7 +120,7 @@ public sealed class SettingsFileTests : IDisposable
     [InlineData("init --Silo:Clustering=AdoNet --Silo:ClusteringConnectionStringFile=db0", "Put semicolons")]
     [InlineData("run --Silo:Clustering=CasPaxos --Silo:ClusteringDatabasesFile:0=db0", "Put semicolons")]
     [InlineData("run --CasPaxos:Slots:0:ConnectionString=host=127.0.0.1 password=opensesame", "password=***")]
-    [InlineData("local postgresql://ada:opensesame@127.0.0.1:1", "ada:***@")]
+    [InlineData("local --store postgresql://ada:opensesame@127.0.0.1:1", "ada:***@")]
     public async Task The_password_of_a_malformed_connection_string_is_not_shown(string command, string advice)
     {
         await File.WriteAllTextAsync(_scope.PathOf("db0"), "host=127.0.0.1\nport=1\npassword=opensesame\n");
