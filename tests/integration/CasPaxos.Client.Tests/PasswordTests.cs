@@ -51,9 +51,11 @@ public sealed class PasswordTests : IDisposable
 
         var init = await CliProcess.RunAsync(["init", "--direct", uri, "--timeout", "60"]);
         var put = await CliProcess.RunAsync(["put", "k", "v", "--direct", uri, "--timeout", "60"]);
+        var salvage = await CliProcess.RunAsync(["salvage", _scope.PathOf("saved"), "--from", uri, "--timeout", "60"]);
         var refused = await CliProcess.RunAsync(["get", "k", "--direct", wrong, "--timeout", "60", "--verbose"]);
 
         Assert.True(init.ExitCode == 0 && put.ExitCode == 0, $"{init} {put}");
+        Assert.True(File.Exists(_scope.PathOf("saved")), $"{salvage}");
         Assert.Contains("password authentication failed", refused.Errors);
         Assert.DoesNotContain(Mark, refused.Errors + refused.Text);
     }

@@ -60,7 +60,7 @@ public sealed class SignInTests(ConsoleCluster cluster)
         await tenant.PressAsync("shop/a", "visible");
 
         Assert.DoesNotMatch("Edit|ballot", await tenant.Main.InnerHTMLAsync());
-        foreach (var action in "review save delete repair operation change abort".Split(' '))
+        foreach (var action in "edit review save delete repair operation put change abort".Split(' '))
         {
             Assert.Equal((action, 403), (action, await PostAsync(tenant, $"{action}?key=shop/a&etag=absent")));
         }
