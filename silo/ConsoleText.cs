@@ -1,5 +1,4 @@
 using CasPaxos.Orleans.Admin;
-using CasPaxos.Registers;
 
 namespace CasPaxos.Silo;
 
@@ -10,7 +9,7 @@ internal static class ConsoleText
     /// <returns>The exit code.</returns>
     public static int Complain(string message, int exitCode)
     {
-        Console.Error.WriteLine($"caspaxos-silo: {ShellText.Reveal(MessageText.Shorten(message))}");
+        Console.Error.WriteLine($"caspaxos-silo: {ShellText.Reveal(Redaction.Apply(message))}");
         return exitCode;
     }
 

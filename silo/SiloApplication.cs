@@ -5,6 +5,7 @@ using CasPaxos.Orleans;
 using CasPaxos.Orleans.Connections;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Validation;
+using CasPaxos.Registers.Databases;
 using Microsoft.AspNetCore.HostFiltering;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Configuration.Json;
@@ -93,6 +94,7 @@ internal static class SiloApplication
 
     private static WebApplicationBuilder ReadSources(IReadOnlyList<string> arguments)
     {
+        SettingsFiles.CheckSizes(AppContext.BaseDirectory);
         var builder = WebApplication.CreateBuilder(new WebApplicationOptions
         {
             Args = SiloSettings.CheckArguments(arguments),
@@ -225,7 +227,7 @@ internal static class SiloApplication
                 silo.UseAdoNetClustering(clustering =>
                 {
                     clustering.Invariant = "Npgsql";
-                    clustering.ConnectionString = options.ClusteringConnectionString!;
+                    clustering.ConnectionString = ConnectionForms.ForDriver(options.ClusteringConnectionString!);
                 });
                 break;
             default:

@@ -88,6 +88,7 @@ internal sealed class ImportSource(DbDataSource database, SqlDialect? dialect) :
     {
         try
         {
+            text = ConnectionForms.ForDriver(text);
             factory.CreateConnectionStringBuilder()!.ConnectionString = text; // Some sources read it only when used.
             return factory.CreateDataSource(text);
         }

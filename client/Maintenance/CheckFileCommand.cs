@@ -28,7 +28,7 @@ internal static class CheckFileCommand
                 survey.Trailer with { Unreadable = lacking }),
             [
                 .. survey.Unreadable.Select(static one =>
-                    $"unreadable\t{ShellText.Escape(one.Key.Text)}\t{ShellText.Escape(one.Problem)}"),
+                    $"unreadable\t{PrintedKey.Write(one.Key.Text)}\t{ShellText.Escape(one.Problem)}"),
                 ExportSource.Describe(header)
                 + (header.Prefix is "" ? "" : $" It has only the prefix '{ShellText.Escape(header.Prefix)}'."),
                 $"Its checksum is right. Registers: {survey.Trailer.Registers:N0}."

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers.Cuts;
+using CasPaxos.Registers.Databases;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Sqlite;
 
@@ -165,7 +166,7 @@ internal static class ExportCommand
         Directory.Exists(source)
             ? await SurvivingFile.OpenAsync(Path.Combine(source, SqliteAcceptorOptions.FileOfNode), cancellationToken)
         : File.Exists(source) ? await SurvivingFile.OpenAsync(source, cancellationToken)
-        : source.Contains('=', StringComparison.Ordinal)
+        : ConnectionForms.IsMeant(source)
             ? await DatabaseStores.OpenSurvivorAsync(source, cancellationToken)
         : throw CommandFailedException.Usage(
             "--from is neither a directory nor a connection string. For a node, stop its silo, and name its data " +

@@ -97,7 +97,7 @@ internal static class RestoreCommand
         {
             await foreach (var problem in FileImport.RunAsync(service.Client, importer, options, pace, context.Token))
             {
-                context.Printer.Detail($"{Job.NameOf(problem.Result)}\t{ShellText.Escape(problem.Key)}");
+                context.Printer.Detail($"{Job.NameOf(problem.Result)}\t{PrintedKey.Write(problem.Key)}");
             }
         }
         catch (Exception failure) when (failure is not OutputFailedException)

@@ -240,7 +240,7 @@ internal static class MirrorCommand
         try
         {
             return invariant is null
-                ? NpgsqlDataSource.Create(remainder)
+                ? NpgsqlDataSource.Create(Connections.Read(remainder))
                 : throw CommandFailedException.Usage($"--to names another product with Invariant. {OnlyPostgres}");
         }
         catch (Exception failure) when (failure is ArgumentException or FormatException)

@@ -66,7 +66,7 @@ internal static class SqlCommand
         }
         else if (context.Get(Plain))
         {
-            SqlOutput.PrintPlain(context.Printer, rows);
+            SqlOutput.PrintPlain(context.Printer, query.Columns, rows);
         }
         else
         {

@@ -9,11 +9,12 @@ internal static class SqlOutput
     private const int CellLength = 200;
     private const int BufferBytes = 64 * 1024;
 
-    public static void PrintPlain(Printer printer, IEnumerable<object?[]> rows)
+    public static void PrintPlain(Printer printer, string[] columns, IEnumerable<object?[]> rows)
     {
         foreach (var row in rows)
         {
-            printer.Line(string.Join('\t', row.Select(TextOf)));
+            printer.Line(string.Join('\t', row.Select((value, column) =>
+                value is string key && columns[column] == "key" ? PrintedKey.Write(key) : TextOf(value))));
         }
     }
 

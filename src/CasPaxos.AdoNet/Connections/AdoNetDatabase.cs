@@ -104,7 +104,7 @@ internal sealed class AdoNetDatabase
         try
         {
             var settings = _factory.CreateConnectionStringBuilder()!;
-            settings.ConnectionString = connectionString;
+            settings.ConnectionString = ConnectionForms.ForDriver(connectionString);
             return settings;
         }
         catch (Exception failure) when (ConnectionKeywords.IsUnreadable(failure))
