@@ -36,7 +36,7 @@ rm -rf "$work/pg" "$work/dump.sql" "$work/rows.tsv"
 
 for slot in 0 1 2; do start $slot; done
 for slot in 0 1 2; do answers $slot live; done
-took=$(seconds caspaxos restore "$work/rows.jsonl" --init)
+took=$(seconds caspaxos restore "$work/rows.jsonl" --init --accept-loss)
 report restore "$took" "$loaded"
 rm "$work/rows.jsonl"
 restored=$EPOCHREALTIME

@@ -97,6 +97,7 @@ fill() {
 start_filled() {
     for slot in 0 1 2; do start $slot; done
     for slot in 0 1 2; do answers $slot live; done
-    caspaxos restore "$work/rows.jsonl" --init >/dev/null 2>"$work/errors" || { cat "$work/errors" && exit 1; }
+    caspaxos restore "$work/rows.jsonl" --init --accept-loss >/dev/null 2>"$work/errors" ||
+        { cat "$work/errors" && exit 1; }
     answers 2 may-stop
 }

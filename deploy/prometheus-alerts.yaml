@@ -185,7 +185,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "A backup on {{ $labels.instance }} has failed. Log event 2783 or 2787 has the reason."
+          summary: "A backup on {{ $labels.instance }} has failed. Log event 2783, 2784 or 2787 has the reason."
           runbook: docs/runbooks/diagnostics.md#a-backup-fails-or-is-overdue
       - alert: CasPaxosConsumerStuck
         expr: max by (job, provider, queue) (max_over_time(caspaxos_stream_stuck_time_seconds[2m])) > 180

@@ -9,7 +9,8 @@ internal static class CheckFileCommand
     public static Command Create() => CommandLineProgram.Of(
         "backup",
         "Reads an entire backup, export or salvage file, or all files for one restore point of a continuous backup, " +
-        "and says what it is. Needs no cluster. Exit code 1 if it is damaged or cut off, 9 if it lacks registers.",
+        "and says what it is. Needs no cluster. Exit code 1 if it is damaged or cut off, 9 if it lacks registers, " +
+        "or is a backup that has failed to be a consistent snapshot.",
         RunAsync,
         ExportSource.Argument, ExportSource.At, ExportSource.KeyFile);
 
@@ -22,7 +23,7 @@ internal static class CheckFileCommand
         var survey = input.Survey(file, wants: null, context.Token);
         var (header, lacking) = (survey.Header, survey.UnreadableCount);
         return context.Finish(
-            lacking == 0 ? ExitCodes.Applied : ExitCodes.Problems,
+            lacking == 0 && !header.IsTorn ? ExitCodes.Applied : ExitCodes.Problems,
             Documents.Join(
                 new { file = header, largestValueBytes = survey.Largest.Bytes },
                 survey.Trailer with { Unreadable = lacking }),

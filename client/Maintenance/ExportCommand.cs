@@ -1,5 +1,6 @@
 using System.CommandLine;
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Registers.Backups;
 using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Databases;
 using CasPaxos.Registers.Maintenance;
@@ -16,8 +17,8 @@ internal static class ExportCommand
 
     private static readonly Argument<string> Target = new("FILE")
     {
-        Description = "The new file of JSON lines. It is packed if its name ends with .gz. With -, the lines go to " +
-            "standard output, and all messages to standard error.",
+        Description = "The new file of JSON lines. It is packed if its name ends with .gz, and encrypted if there is " +
+            "a key file. With -, it goes to standard output, and all messages to standard error.",
     };
 
     private static readonly Option<bool> Resume = new("--resume")
@@ -27,7 +28,8 @@ internal static class ExportCommand
 
     private static readonly Option<bool> OneMoment = new("--one-moment")
     {
-        Description = "Fails if no consistent snapshot is possible. Default: warns, and writes a non-atomic export.",
+        Description = "Writes nothing if no consistent snapshot is possible. Default: writes a non-atomic export, " +
+            "and ends with exit code 9.",
     };
 
     private static readonly Option<bool> Listing = new("--listing")
@@ -58,14 +60,14 @@ internal static class ExportCommand
         "Writes registers into a file while the cluster is in use. Each value is that of a linearizable read, but " +
         "the file is not a consistent snapshot. Exit code 9 if registers cannot be read. Needs --direct.",
         ExportAsync,
-        Target, Job.Prefix, Job.Rate, Resume);
+        Target, Job.Prefix, Job.Rate, Resume, ExportSource.KeyFile);
 
     public static Command Backup() => CommandLineProgram.Of(
         "backup",
         "Writes a consistent snapshot of all registers, while the cluster is in use, for a restore into a new " +
-        "cluster. Exit code 9 if registers cannot be read. Needs --direct.",
+        "cluster. Exit code 9 if registers cannot be read, or if it is only a non-atomic export. Needs --direct.",
         BackUpAsync,
-        Target, OneMoment, Listing, BackupRate, Resume);
+        Target, OneMoment, Listing, BackupRate, Resume, ExportSource.KeyFile);
 
     public static Command Salvage() => CommandLineProgram.Of(
         "salvage",
@@ -73,12 +75,14 @@ internal static class ExportCommand
         "change them. The values are NOT AGREED. Acknowledged changes may be missing. Exit code 9 if a " +
         "store is damaged.",
         SalvageAsync,
-        Target, From, Job.Prefix, Job.After, Job.Rate, Resume);
+        Target, From, Job.Prefix, Job.After, Job.Rate, Resume, ExportSource.KeyFile);
 
     private static async Task<int> ExportAsync(CommandContext context)
     {
         var (prefix, pace) = (context.Get(Job.Prefix) ?? "", Job.ReadPace(context, "exported"));
-        var output = FindOutput(context);
+
+        // An export to standard output is for other programs to read, so only the option encrypts it.
+        var output = FindOutput(context, isForPrograms: true);
         await using var service = await context.ConnectDirectAsync();
         var header = await Exporter.DescribeAsync(service.Client, ExportKind.Export, prefix, context.Token);
         return await WriteAsync(context, output, header, Copy(
@@ -99,13 +103,13 @@ internal static class ExportCommand
         var header = await Exporter.DescribeAsync(service.Client, ExportKind.Backup, prefix: "", context.Token);
         var backup = new Backup(service.Client, mode, pace, warning => context.Printer.Note($"Warning: {warning}"))
         {
-            MayBeResumed = output is null,
+            MayBeResumed = output.Stream is null,
         };
         return await WriteAsync(context, output, header, async (writer, earlier) =>
         {
             var written = await backup.WriteAsync(writer, header, earlier, context.Token);
             await NameMissingAsync(context, service, written);
-            return written;
+            return written with { Listing = mode == BackupMode.Listing }; // An earlier run may have asked otherwise.
         });
     }
 
@@ -172,11 +176,44 @@ internal static class ExportCommand
             "--from is neither a directory nor a connection string. For a node, stop its silo, and name its data " +
             "directory.");
 
-    /// <returns>Standard output; null if the command writes a file.</returns>
-    private static Stream? FindOutput(CommandContext context) =>
-        context.Get(Target) != UserFiles.Standard ? null
-        : context.Printer.TakeOutput() is var output && !context.Get(Resume) ? output
-        : throw CommandFailedException.Usage("--resume needs a file, because standard output cannot be continued.");
+    private static Output FindOutput(CommandContext context, bool isForPrograms = false)
+    {
+        if (context.Get(Target) != UserFiles.Standard)
+        {
+            return new(Stream: null, ReadKeys(context));
+        }
+
+        var stream = context.Printer.TakeOutput();
+        var keys = isForPrograms && context.Get(ExportSource.KeyFile) is null ? null : ReadKeys(context);
+        if (context.Get(Resume))
+        {
+            throw CommandFailedException.Usage("--resume needs a file, because standard output cannot be continued.");
+        }
+
+        // Some versions of PowerShell convert a pipe as text, and nobody would notice that before a restore.
+        return keys is null || (Console.IsOutputRedirected && !OperatingSystem.IsWindows())
+            ? new(stream, keys)
+            : throw CommandFailedException.Usage(
+                "An encrypted backup is binary, so it cannot go to a terminal, or through a pipe on Windows. " +
+                "Name a file.");
+    }
+
+    private static BackupKeys? ReadKeys(CommandContext context)
+    {
+        // A script whose variable is not set would otherwise write all data unencrypted.
+        if (context.Get(ExportSource.KeyFile)?.Trim() is "")
+        {
+            throw CommandFailedException.Usage($"{ExportSource.KeyFile.Name} is empty, but must name a file.");
+        }
+
+        var keys = BackupInput.ReadKeys(ExportSource.FindKeyFile(context));
+        if (keys?.Warning is { } warning)
+        {
+            context.Printer.Note($"Warning: {warning}");
+        }
+
+        return keys;
+    }
 
     private static Fill Copy(
         CommandContext context,
@@ -190,18 +227,22 @@ internal static class ExportCommand
     };
 
     private static async Task<int> WriteAsync(
-        CommandContext context, Stream? output, ExportHeader header, Fill fill, IReadOnlyList<string>? damage = null)
+        CommandContext context, Output output, ExportHeader header, Fill fill, IReadOnlyList<string>? damage = null)
     {
         var path = context.Get(Target);
-        using var file = output is null ? new ExportFile(path, header, context.Get(Resume)) : null;
+        var (stream, keys) = output;
+        using var file = stream is null ? new ExportFile(path, header, context.Get(Resume), keys) : null;
         using var tally = new ExportTally();
-        var writer = file?.Writer ?? new ExportWriter(output!, tally) { IsAscii = OperatingSystem.IsWindows() };
+        await using var encrypting = stream is null || keys is null ? null : new EncryptingStream(stream, keys);
+        var writer = file?.Writer
+            ?? new ExportWriter(encrypting ?? stream!, tally) { IsAscii = OperatingSystem.IsWindows() };
         writer.OnUnreadable =
             line => context.Printer.Note($"Unreadable: {ShellText.Escape(line.Key!)}: {line.Unreadable}");
         try
         {
             header = await fill(writer, file?.Earlier);
             await (file?.CompleteAsync(context.Token) ?? Task.CompletedTask);
+            encrypting?.Complete();
         }
         catch (CutException impossible) when (writer.Tally.Bytes == 0)
         {
@@ -215,16 +256,22 @@ internal static class ExportCommand
         var end = writer.Tally.Trailer;
         var unreadable = end.Unreadable == 0 ? "" : $" UNREADABLE: {end.Unreadable:N0}; the file names them.";
         return context.Finish(
-            end.Unreadable == 0 && damage is null or [] ? ExitCodes.Applied : ExitCodes.Problems,
+            end.Unreadable == 0 && !header.IsTorn && damage is null or [] ? ExitCodes.Applied : ExitCodes.Problems,
             Documents.Join(
                 new { file = path, header.ClusterId, header.OneMoment, header.Moment, header.Note },
                 end,
-                damage is null ? new { } : new { damage }),
+                damage is null ? new { } : new { damage },
+                keys is null ? new { } : new { keyId = keys.Current.Id }),
             [
                 $"Wrote {(file is null ? "to standard output" : path)}. Registers: {end.Registers:N0}." +
                     Job.DescribeParts(end.Parts) + unreadable,
                 .. (damage ?? []).Select(static one => $"DAMAGED: {ShellText.Escape(one)}"),
-                header.Note,
+                .. keys is null ? [] : (string[])[$"It is encrypted with the key {keys.Current.Id} of {keys.Path}."],
+                header.IsTorn ? $"NOT A SNAPSHOT: a restore needs --accept-loss. {header.Note}" : header.Note,
             ]);
     }
+
+    /// <param name="Stream">Standard output; null if the command writes a file.</param>
+    /// <param name="Keys">Null not to encrypt.</param>
+    private sealed record Output(Stream? Stream, BackupKeys? Keys);
 }

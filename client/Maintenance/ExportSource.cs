@@ -26,11 +26,9 @@ internal static class ExportSource
 
     public static readonly Option<string?> KeyFile = new("--backup-key-file")
     {
-        Description = $"The file with the keys of an encrypted backup. {KeyVariable}.",
+        Description = $"The file with the keys of backups. The first encrypts new files. {BackupInput.KeyVariable}.",
         HelpName = "FILE",
     };
-
-    private const string KeyVariable = "CASPAXOS_BACKUP_KEY_FILE";
 
     /// <param name="context">The command.</param>
     /// <param name="refusal">Begins the message for a damaged file.</param>
@@ -41,7 +39,7 @@ internal static class ExportSource
         var source = new BackupSource(location ?? context.Get(Argument))
         {
             At = MomentText.Read(context.Get(At) ?? "latest", TimeProvider.System.GetUtcNow(), LocalZone.Current),
-            KeyFile = context.Get(KeyFile) ?? Environment.GetEnvironmentVariable(KeyVariable),
+            KeyFile = FindKeyFile(context),
         };
         return new(source, context.Printer.Note)
         {
@@ -49,6 +47,10 @@ internal static class ExportSource
             OpenPipe = source.Location == UserFiles.Standard ? OpenStandardInput : null,
         };
     }
+
+    /// <summary>Returns the key file of the option or of the variable; null for none.</summary>
+    public static string? FindKeyFile(CommandContext context) =>
+        context.Get(KeyFile) ?? PathText.Read(Environment.GetEnvironmentVariable(BackupInput.KeyVariable));
 
     /// <summary>Says what a file is.</summary>
     public static string Describe(ExportHeader file) => file is { Link: not null, Moment: { } moment }

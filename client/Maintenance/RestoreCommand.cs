@@ -36,7 +36,7 @@ internal static class RestoreCommand
     private static readonly Option<bool> AcceptLoss = new("--accept-loss")
     {
         Description = "Accepts a file of salvage, which may lack acknowledged changes, and a file that does not show " +
-            "how one of Orleans' transactions has ended.",
+            "how one of Orleans' transactions has ended. A restore also needs it for a non-atomic export.",
     };
 
     private static readonly Option<bool> IgnoreFileTime = new("--ignore-file-time")

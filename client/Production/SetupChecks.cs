@@ -1,3 +1,5 @@
+using CasPaxos.Registers.Slots;
+
 namespace CasPaxos.Client.Production;
 
 /// <summary>
@@ -37,15 +39,27 @@ internal static class SetupChecks
                 "Set TLS up as docs/security.md describes. If the network encrypts by itself, add --skip tls.");
         }
 
+        var databases = facts.Setups.SelectMany(static setup => setup.PlainDatabases ?? []).Distinct();
+        if (ClusterFacts.Join(", ", databases) is { } addresses)
+        {
+            return Finding.Fail(
+                $"The connections to these databases on other machines do not demand TLS: {addresses}.",
+                "Set 'SSL Mode=VerifyFull' in their connection strings, or 'Encrypt=True' for SQL Server. If the " +
+                "network encrypts by itself, add --skip tls.");
+        }
+
         if (facts.Collect(static setup => [setup.CertificateWarning]) is { } expiring)
         {
             return Finding.Fail(expiring, "Replace the files, as docs/security.md describes.");
         }
 
-        return facts.UnknownSetups ?? (slots.All(static slot => HasScheme(slot.Address, "https"))
-            ? Finding.Pass("The nodes and this gateway use TLS, and no known certificate expires soon.")
+        var isSeen = slots.All(static slot => HasScheme(slot.Address, "https"))
+            || (facts.Setups.All(static setup => setup.PlainDatabases is not null) && slots.All(
+                static slot => slot.Address?.StartsWith(ISlotStore.GrainStorage, StringComparison.Ordinal) == false));
+        return facts.UnknownSetups ?? (isSeen
+            ? Finding.Pass("This gateway, the nodes and distant databases use TLS. No known certificate expires soon.")
             : Finding.Unknown(
-                "The command cannot see whether the connections to databases are encrypted.",
+                "Grain storages, and silos of release 0.8, do not say whether they reach their databases with TLS.",
                 "Set 'SSL Mode=VerifyFull' in their connection strings, and add --skip tls."));
 
         static bool HasScheme(string? address, string scheme) =>

@@ -113,7 +113,7 @@ internal static class SqlCommand
         }
     }
 
-    private static async Task CopyClusterAsync(CommandContext context, FileStream file)
+    private static async Task CopyClusterAsync(CommandContext context, Stream file)
     {
         var pace = Job.ReadPace(context, "copied");
         await using var service = await context.ConnectDirectAsync();

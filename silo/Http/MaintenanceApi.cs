@@ -2,13 +2,14 @@ using CasPaxos.Logs.Formats;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Admin;
+using CasPaxos.Orleans.Backups;
 using CasPaxos.Orleans.Service;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Backups;
 using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Maintenance;
 using Microsoft.AspNetCore.Http.Features;
-using Microsoft.AspNetCore.WebUtilities;
 
 namespace CasPaxos.Silo;
 
@@ -21,10 +22,10 @@ internal sealed partial class MaintenanceApi(
     ServiceReporter reporter,
     HttpAccess access,
     AuditLog audit,
+    ContinuousSettings backups,
     ILogger<MaintenanceApi> logger)
 {
     private const string JsonLines = "application/x-ndjson";
-    private const int BodyInMemoryMax = 1024 * 1024;
 
     private RegisterClient Client => registers.Client;
 
@@ -131,14 +132,23 @@ internal sealed partial class MaintenanceApi(
             Client, mode, ReadPace(context, usual: Backup.RateDefault), warning => LogBackup(logger, warning));
         var header = await Exporter.DescribeAsync(Client, ExportKind.Backup, prefix: "", stop);
         using var tally = new ExportTally();
-        context.Response.ContentType = JsonLines;
         try
         {
-            await backup.WriteAsync(new ExportWriter(context.Response.Body, tally), header, earlier: null, stop);
+            var keys = backups.ReadKeys();
+            context.Response.ContentType = keys is null ? JsonLines : "application/octet-stream";
+            await BackupCipher.WriteAsync(
+                context.Response.Body,
+                keys,
+                body => backup.WriteAsync(new ExportWriter(body, tally), header, earlier: null, stop),
+                stop);
         }
         catch (CutException impossible) when (tally.Bytes == 0)
         {
             await RefuseAsync(context, $"The backup cannot be a consistent snapshot. {impossible.Message}");
+        }
+        catch (FormatException wrongKeys) when (tally.Bytes == 0)
+        {
+            await RefuseAsync(context, wrongKeys.Message);
         }
     }
 
@@ -162,10 +172,12 @@ internal sealed partial class MaintenanceApi(
 
         // The checksum is at the end. So the whole body goes to a temporary file before anything is written.
         context.Features.GetRequiredFeature<IHttpMaxRequestBodySizeFeature>().MaxRequestBodySize = null;
-        await using var file = new FileBufferingReadStream(request.Body, BodyInMemoryMax);
-        await file.DrainAsync(stop);
+        await using var body = await ScratchFile.FillAsync(copy => request.Body.CopyToAsync(copy, stop));
         try
         {
+            await using var file = BackupCipher.IsEncrypted(body)
+                ? await ScratchFile.FillAsync(copy => BackupCipher.DecryptAsync(body, copy, backups.ReadKeys(), stop))
+                : body;
             var survey = new ExportSurvey(file, options.Wants, new LogSurvey(), stop);
             (options, var warning) = await FileImport.PrepareAsync(Client, file, options, stop);
             importer = await Importer.CheckAsync(Client, file, survey, options, stop);
@@ -178,7 +190,7 @@ internal sealed partial class MaintenanceApi(
             await WriteLineAsync(context, new { result = importer.Summary });
         }
         catch (Exception wrong)
-            when (wrong is InvalidDataException or InvalidOperationException or AdminException
+            when (wrong is InvalidDataException or InvalidOperationException or AdminException or FormatException
                 && !context.Response.HasStarted)
         {
             // A 422 says that nothing was changed.

@@ -109,7 +109,10 @@ internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetL
     {
         var identity = new ReplicaIdentity(configuration.ClusterId, slot, configuration.Incarnations[slot]);
         var acceptor = new AdoNetAcceptor(database, PlaceOf(slot), identity, limits, servers);
-        return new OpenedSlot(acceptor, identity.Incarnation, CanList: true, acceptor.StatusAsync);
+        return new OpenedSlot(acceptor, identity.Incarnation, CanList: true, acceptor.StatusAsync)
+        {
+            LacksTls = () => database.LacksTls,
+        };
     }
 
     /// <summary>Opens the tables for a salvage, whether or not the replica may serve.</summary>

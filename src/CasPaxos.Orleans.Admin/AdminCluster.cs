@@ -64,4 +64,7 @@ internal sealed record AdminHost(
 
     /// <summary>Returns the grain whose code is running, or null.</summary>
     public Func<GrainId?>? FindCaller { get; init; }
+
+    /// <summary>The key file for backups, unless a call names another; null for none.</summary>
+    public string? BackupKeyFile { get; init; }
 }

@@ -1,3 +1,5 @@
+using CasPaxos.Registers.Maintenance;
+
 namespace CasPaxos.Orleans.Admin;
 
 /// <summary>The options of a backup.</summary>
@@ -8,4 +10,10 @@ public sealed class BackupRequest : AdminRequest
 
     /// <summary>True to continue the partial file that an interrupted backup has left.</summary>
     public bool Resume { get; init; }
+
+    /// <summary>
+    /// The file whose first key encrypts the backup; empty for no encryption. Default: a silo's
+    /// <c>ContinuousBackupKeyFile</c>, and in other programs the variable <c>CASPAXOS_BACKUP_KEY_FILE</c>.
+    /// </summary>
+    public string? KeyFile { get; init => field = PathText.Read(value); }
 }

@@ -11,6 +11,6 @@ public sealed class BackupSource(string location)
     /// <summary>For a place: takes the last moment up to this time. Null for the newest one.</summary>
     public DateTimeOffset? At { get; init; }
 
-    /// <summary>The file with the keys of an encrypted backup.</summary>
+    /// <summary>The keys of an encrypted backup. The default is that of <see cref="BackupRequest.KeyFile"/>.</summary>
     public string? KeyFile { get; init => field = PathText.Read(value); }
 }

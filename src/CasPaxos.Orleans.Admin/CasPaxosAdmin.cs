@@ -29,27 +29,32 @@ public sealed class CasPaxosAdmin
 
     internal CasPaxosAdmin(AdminHost host) => (_host, _grains) = (host, new(host));
 
-    /// <summary>Writes all registers into a new file. It is compressed if its name ends with <c>.gz</c>.</summary>
+    /// <summary>
+    /// Writes all registers into a new file. It is compressed if its name ends with <c>.gz</c>, and encrypted if there
+    /// is a <see cref="BackupRequest.KeyFile"/>.
+    /// </summary>
     public Task<BackupResult> BackupAsync(
         string path, BackupRequest? request = null, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(path);
         return RunAsync(
-            (cluster, stop) => new BackupAdmin(cluster.Client).BackupAsync(PathText.Read(path), request ?? new(), stop),
+            (cluster, stop) => new BackupAdmin(cluster.Client, _host.BackupKeyFile)
+                .BackupAsync(PathText.Read(path), request ?? new(), stop),
             cancellationToken);
     }
 
     /// <summary>Fills a new, empty cluster from a backup, and refuses any other cluster.</summary>
     public Task<RestoreResult> RestoreAsync(
         BackupSource source, RestoreRequest? request = null, CancellationToken cancellationToken = default) => RunAsync(
-        (cluster, stop) => new BackupAdmin(cluster.Client).ImportAsync(source, request ?? new(), isRestore: true, stop),
+        (cluster, stop) =>
+            new BackupAdmin(cluster.Client).ImportAsync(WithKeys(source), request ?? new(), isRestore: true, stop),
         cancellationToken);
 
     /// <summary>Creates the registers of a backup. It deletes nothing, and deactivates no grain.</summary>
     public Task<RestoreResult> ImportAsync(
         BackupSource source, ImportRequest? request = null, CancellationToken cancellationToken = default) => RunAsync(
         (cluster, stop) =>
-            new BackupAdmin(cluster.Client).ImportAsync(source, request ?? new(), isRestore: false, stop),
+            new BackupAdmin(cluster.Client).ImportAsync(WithKeys(source), request ?? new(), isRestore: false, stop),
         cancellationToken);
 
     /// <summary>
@@ -59,9 +64,8 @@ public sealed class CasPaxosAdmin
     public Task<UndoResult> UndoAsync(
         BackupSource source, UndoRequest request, CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(source);
         ArgumentNullException.ThrowIfNull(request);
-        return _grains.UndoAsync(source, request, cancellationToken);
+        return _grains.UndoAsync(WithKeys(source), request, cancellationToken);
     }
 
     /// <summary>Lists what <see cref="ForgetAsync"/> would delete. It changes nothing, and disturbs no grain.</summary>
@@ -186,7 +190,17 @@ public sealed class CasPaxosAdmin
         ArgumentNullException.ThrowIfNull(cluster);
         ArgumentException.ThrowIfNullOrEmpty(serviceId);
         var direct = AdminCluster.Of(cluster.Opened, new ChangeCatalog(AdminCluster.ValueBytesMost), options);
-        return new(serviceId, _ => Task.FromResult(direct), _ => Task.FromResult<List<AdminCluster>>([direct]));
+        return new(serviceId, _ => Task.FromResult(direct), _ => Task.FromResult<List<AdminCluster>>([direct]))
+        {
+            BackupKeyFile = PathText.Read(Environment.GetEnvironmentVariable(BackupInput.KeyVariable)),
+        };
+    }
+
+    /// <summary>So a program reads what it has written, without naming the key file.</summary>
+    private BackupSource WithKeys(BackupSource source)
+    {
+        ArgumentNullException.ThrowIfNull(source);
+        return new(source.Location) { At = source.At, KeyFile = source.KeyFile ?? _host.BackupKeyFile };
     }
 
     private async Task SetPauseAsync(string? storage, ExpiryPause pause, CancellationToken stop)

@@ -145,8 +145,9 @@ public sealed class CasPaxosOptions
     public TimeSpan ContinuousBackupInterval { get; set; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// A file with the keys that encrypt the continuous backup, one on each line. The first one is used for new files.
-    /// Default none: the backup is not encrypted.
+    /// A file with the keys that encrypt all backups of the silo, one on each line. The first one is used for new
+    /// files. Default none: backups are not encrypted, and a new one in S3 or Azure is not begun, unless its address
+    /// ends with <c>#unencrypted</c>.
     /// </summary>
     public string? ContinuousBackupKeyFile { get; set; }
 

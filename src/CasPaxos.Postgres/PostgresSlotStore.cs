@@ -133,7 +133,18 @@ internal sealed class PostgresSlotStore : IRefillableStore, IChangeLogStore
     {
         var identity = new SlotIdentity(configuration.ClusterId, slot, configuration.Incarnations[slot]);
         var acceptor = new PostgresAcceptor(_database, identity, _options, servers);
-        return new OpenedSlot(acceptor, identity.Incarnation, CanList: true, acceptor.StatusAsync);
+        return new OpenedSlot(acceptor, identity.Incarnation, CanList: true, acceptor.StatusAsync)
+        {
+            LacksTls = LacksTls,
+        };
+    }
+
+    /// <summary>The application's callback may be what demands TLS.</summary>
+    private bool LacksTls()
+    {
+        var builder = new NpgsqlDataSourceBuilder(_database.Parse(_slot).ConnectionString);
+        _options.ConfigureDataSource?.Invoke(_database.Index.GetValueOrDefault(), builder);
+        return DatabaseTls.IsLacking(builder.ConnectionStringBuilder.ConnectionString);
     }
 
     private async Task<SlotFacts> ProbeAsync(NpgsqlConnection connection, SlotFacts facts, CancellationToken deadline)

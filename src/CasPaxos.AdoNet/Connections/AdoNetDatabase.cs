@@ -47,6 +47,9 @@ internal sealed class AdoNetDatabase
     /// <summary>True if the connections return to a pool of the application.</summary>
     public bool IsBorrowed => _source is not null;
 
+    /// <inheritdoc cref="DatabaseTls.IsLacking"/>
+    public bool LacksTls => DatabaseTls.IsLacking(_connectionString, isSqlServer: Dialect is SqlServerDialect);
+
     /// <summary>True for the address of a replica in such a database.</summary>
     public static bool IsAddress(string? address) =>
         IsOf(MySqlDialect.Instance, address) || IsOf(SqlServerDialect.Instance, address);

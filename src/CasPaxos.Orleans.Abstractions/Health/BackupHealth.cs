@@ -44,7 +44,9 @@ public sealed record BackupHealth(DateTimeOffset? LastGood, TimeSpan Age, bool O
 
     internal bool NeedsAttention => Degrades || LastAttemptFailed || DamagedFiles > 0 || UndeletedFiles > 0;
 
-    internal bool Degrades => IsOverdue || IsInFuture || IsBroken || (IsContinuous && LastAttemptFailed);
+    internal bool Degrades => IsOverdue || IsInFuture || IsBroken || IsTorn || (IsContinuous && LastAttemptFailed);
+
+    private bool IsTorn => LastGood is not null && !OneMoment;
 
     /// <summary>Describes the state. The text names no places.</summary>
     public override string ToString() =>
@@ -52,10 +54,10 @@ public sealed record BackupHealth(DateTimeOffset? LastGood, TimeSpan Age, bool O
         {
             (true, { } at) => $"The newest restore point is {Age:c} old, {at:u}. The oldest is {Oldest:u}.",
             (true, null) => $"The continuous backup has no restore point yet, after {Age:c}.",
-            (_, { } at) =>
-                $"The last good backup is {Age:c} old, from {at:u}{(OneMoment ? "" : ", and is a non-atomic export")}.",
+            (_, { } at) => $"The last good backup is {Age:c} old, from {at:u}.",
             _ => $"There is no good backup yet, after {Age:c}.",
         }
+        + (IsTorn ? " It is a non-atomic export, not a consistent snapshot; log event 2784 says why." : "")
         + (IsInFuture ? " Its date is in the future, so it may be older. Check the clocks." : "")
         + (IsBroken ? " The latest files of the backup cannot be restored; log event 2788 says why." : "")
         + (DamagedFiles > 0 ? $" Damaged files: {DamagedFiles}. 'caspaxos backups' shows what is left." : "")

@@ -22,8 +22,8 @@ public sealed record RegisterHealth(
 
     /// <summary>
     /// True if a quorum serves, but some slot does not or has a warning. The loss of another slot may then stop all
-    /// operations. In the entry <c>backup</c>, true if a backup is overdue or dated in the future. In the entry
-    /// <c>continuous-backup</c>, also if its last step has failed. The entry
+    /// operations. In the entry <c>backup</c>, true if a backup is overdue, dated in the future, or no consistent
+    /// snapshot. In the entry <c>continuous-backup</c>, also if its last step has failed. The entry
     /// <c>clock</c> exists only while the clock of this silo differs from others, or keeps grains from activating. With
     /// several teams, also true if some of them have no quorum, and others do. An entry <c>expiry of STORAGE</c> exists
     /// only while the expiry of that storage's states rests or fails, and the entry <c>jobs</c> only while a

@@ -18,6 +18,9 @@ internal sealed record SiloSetup
     /// <summary>Says that a certificate has expired or will soon; null if none does.</summary>
     public string? CertificateWarning { get; init; }
 
+    /// <summary>Its databases on other machines to which it does not demand TLS; null if it does not say.</summary>
+    public IReadOnlyList<string>? PlainDatabases { get; init; }
+
     /// <summary>The settings in use that lift a safety check for development.</summary>
     public IReadOnlyList<string> Relaxed { get; init; } = [];
 
@@ -27,7 +30,7 @@ internal sealed record SiloSetup
     /// <summary>The backups that this silo takes part in.</summary>
     public IReadOnlyList<BackupView> Backups { get; init; } = [];
 
-    /// <summary>Why the backups lack data or have a doubtful key; null if they do not.</summary>
+    /// <summary>Why the backups lack data or have no key or a doubtful one; null if they do not.</summary>
     public string? BackupProblem { get; init; }
 
     /// <summary>Its settings that other silos must have too.</summary>

@@ -6,7 +6,9 @@ using CasPaxos.Registers.Maintenance;
 namespace CasPaxos.Orleans.Admin;
 
 /// <summary>The operations of <see cref="CasPaxosAdmin"/> on whole files.</summary>
-internal sealed class BackupAdmin(RegisterClient registers)
+/// <param name="registers">The cluster.</param>
+/// <param name="keyFile">Encrypts a backup whose request names no key file.</param>
+internal sealed class BackupAdmin(RegisterClient registers, string? keyFile = null)
 {
     private const int ProblemsMax = 1000;
 
@@ -20,11 +22,12 @@ internal sealed class BackupAdmin(RegisterClient registers)
 
     public async Task<BackupResult> BackupAsync(string path, BackupRequest request, CancellationToken stop)
     {
+        var keys = BackupInput.ReadKeys(request.KeyFile ?? keyFile);
         var mode = request.RequireOneMoment ? BackupMode.OneMoment : BackupMode.Best;
         var pace = request.ToPace(Backup.RateDefault);
         var backup = new Backup(registers, mode, pace, request.Note) { MayBeResumed = true };
         var header = await Exporter.DescribeAsync(registers, ExportKind.Backup, prefix: "", stop);
-        using var file = new ExportFile(path, header, request.Resume);
+        using var file = new ExportFile(path, header, request.Resume, keys);
         try
         {
             header = await backup.WriteAsync(file.Writer, header, file.Earlier, stop);
@@ -42,7 +45,6 @@ internal sealed class BackupAdmin(RegisterClient registers)
     public async Task<RestoreResult> ImportAsync(
         BackupSource source, RestoreRequest request, bool isRestore, CancellationToken stop)
     {
-        ArgumentNullException.ThrowIfNull(source);
         if (isRestore && request is ImportRequest)
         {
             throw AdminException.Invalid("A restore takes the whole backup. For an ImportRequest, call ImportAsync.");

@@ -9,6 +9,9 @@ namespace CasPaxos.Orleans.Admin;
 /// <param name="note">Learns which moment is read.</param>
 internal sealed class BackupInput(BackupSource source, Action<string> note)
 {
+    /// <summary>Names the key file for commands and programs that have no setting for it.</summary>
+    public const string KeyVariable = "CASPAXOS_BACKUP_KEY_FILE";
+
     /// <summary>Begins the message for a damaged file.</summary>
     public string Refusal { get; init; } = AdminException.Refused;
 
@@ -24,14 +27,19 @@ internal sealed class BackupInput(BackupSource source, Action<string> note)
     /// <summary>Set it if the moment is written into a cluster, where an earlier run may have begun.</summary>
     public Repetition? Repetition { get; set; }
 
-    /// <summary>After a read: the keys of an encrypted file, or those that were given for a place.</summary>
-    public BackupKeys? Keys { get; private set; }
+    /// <summary>The keys that were given. They are read only once, because their file may be a pipe.</summary>
+    public BackupKeys? Keys => field ??= ReadKeys(source.KeyFile);
 
     /// <summary>False for a file, which has only one restore point.</summary>
     public bool IsContinuous => IsPlace(source.Location);
 
     /// <summary>True unless the text names a file or standard input.</summary>
     public static bool IsPlace(string text) => BackupPlace.IsAddress(text) || Directory.Exists(text.Trim());
+
+    /// <summary>Reads a key file; null if none is named.</summary>
+    /// <exception cref="AdminException">It cannot be read, or has no valid keys.</exception>
+    public static BackupKeys? ReadKeys(string? keyFile) =>
+        keyFile?.Trim() is [_, ..] path ? RefuseFormat(() => BackupKeys.Read(path)) : null;
 
     /// <summary>
     /// Returns a stream that can seek. The checksum is at the end, so a pipe or a chain is read completely before
@@ -120,13 +128,10 @@ internal sealed class BackupInput(BackupSource source, Action<string> note)
         }
     }
 
-    private BackupKeys? ReadKeys() =>
-        source.KeyFile?.Trim() is [_, ..] path ? RefuseFormat(() => BackupKeys.Read(path)) : null;
-
     private ChainStore OpenPlace(out BackupPlace place)
     {
         place = RefuseFormat(() => new BackupPlace(source.Location));
-        var keys = ReadKeys();
+        var keys = Keys;
         return new ChainStore(place.Open()) { Keys = keys };
     }
 
@@ -143,7 +148,6 @@ internal sealed class BackupInput(BackupSource source, Action<string> note)
         var increments = choice.Chain.Count == 2 ? "1 increment" : $"{choice.Chain.Count - 1:N0} increments";
         note($"Reading the restore point {BackupCatalog.Format(choice.Moment)}: a base and {increments}, " +
             $"{choice.Chain.Sum(static file => file.Bytes):N0} bytes.");
-        Keys = store.Keys; // A moment from before the encryption is undone in a cluster that has it now.
         var isPlain = store.Keys is not null && choice.Chain.Any(static file => !file.IsEncrypted);
         foreach (var warning in choice.Warnings.Concat(
             isPlain ? ["Some files are not encrypted, so the key cannot prove who has written them."] : []))
@@ -189,7 +193,7 @@ internal sealed class BackupInput(BackupSource source, Action<string> note)
             ? input
             : await CopyAsync(input, copy => input.CopyToAsync(copy, stop).WaitAsync(stop));
         return BackupCipher.IsEncrypted(file)
-            ? await CopyAsync(file, copy => BackupCipher.DecryptAsync(file, copy, Keys = ReadKeys(), stop))
+            ? await CopyAsync(file, copy => BackupCipher.DecryptAsync(file, copy, Keys, stop))
             : file;
     }
 }

@@ -13,16 +13,14 @@ internal sealed class ExportFile : IDisposable
     private readonly string _path;
     private readonly FileStream _partial;
 
-    /// <summary>The lines of a file that is to be encrypted. They never have a name on a disk.</summary>
-    private readonly FileStream? _plain;
-
     private readonly BackupKeys? _keys;
     private readonly ExportReader? _earlier;
+    private EncryptingStream? _encrypting;
 
     /// <param name="path">The name of the complete file. If it ends with <c>.gz</c>, the file is packed.</param>
     /// <param name="header">Describes the export.</param>
     /// <param name="resume">True to keep the registers that an earlier run has written.</param>
-    /// <param name="keys">Null not to encrypt it. An encrypted file is neither packed nor resumed.</param>
+    /// <param name="keys">Null not to encrypt it.</param>
     /// <exception cref="AdminException">The file exists, or the earlier run was another export.</exception>
     public ExportFile(string path, ExportHeader header, bool resume, BackupKeys? keys = null)
     {
@@ -31,17 +29,22 @@ internal sealed class ExportFile : IDisposable
             throw AdminException.Invalid($"{path} exists. Choose another name, or delete it.");
         }
 
-        (_keys, _plain) = (keys, keys is null ? null : ScratchFile.Create());
-        (_path, _partial) = (path, Open($"{path}.partial"));
-        _earlier = resume && _partial.Length > 0 ? ReadEarlier(header) : null;
-        Tally = _earlier?.Tally ?? new ExportTally();
-        _partial.SetLength(Tally.Bytes);
-        _partial.Position = Tally.Bytes;
-        Writer = new ExportWriter(_plain ?? _partial, Tally, () =>
+        _keys = keys;
+        _path = path;
+        _partial = Open($"{path}.partial");
+        try
         {
-            (_plain ?? _partial).SetLength(0);
-            return _plain ?? _partial;
-        });
+            var resumes = resume && _partial.Length > 0;
+            using var copy = resumes && (keys is not null || BackupCipher.IsEncrypted(_partial)) ? CopyEarlier() : null;
+            _earlier = resumes ? ReadEarlier(copy ?? (Stream)_partial, header) : null;
+            Tally = _earlier?.Tally ?? new ExportTally();
+            Writer = new ExportWriter(Continue(copy, Tally.Bytes), Tally, () => Continue(copy: null, bytes: 0));
+        }
+        catch
+        {
+            _partial.Dispose();
+            throw;
+        }
     }
 
     public string FullPath => Path.GetFullPath(_path);
@@ -56,13 +59,8 @@ internal sealed class ExportFile : IDisposable
     /// <summary>Gives the file its name.</summary>
     public async Task CompleteAsync(CancellationToken cancellationToken)
     {
-        if (_plain is not null)
-        {
-            _plain.Position = 0;
-            await BackupCipher.EncryptAsync(_plain, _partial, _keys!, cancellationToken);
-        }
-
-        if (_plain is not null || !_path.EndsWith(".gz", StringComparison.Ordinal))
+        _encrypting?.Complete();
+        if (!_path.EndsWith(".gz", StringComparison.Ordinal))
         {
             DiskSync.Publish(_partial, _path);
             return;
@@ -70,23 +68,26 @@ internal sealed class ExportFile : IDisposable
 
         await using var packed = Open($"{_path}.packing");
         packed.SetLength(0);
-        await using (var packer = new GZipStream(packed, CompressionLevel.Optimal, leaveOpen: true))
-        {
-            _partial.Position = 0;
-            await _partial.CopyToAsync(packer, cancellationToken);
-        }
-
+        await BackupCipher.WriteAsync(packed, _keys, PackAsync, cancellationToken);
         DiskSync.Publish(packed, _path);
         await _partial.DisposeAsync();
         BusyFiles.Delete(_partial.Name);
+
+        async Task PackAsync(Stream target)
+        {
+            await using var packer = new GZipStream(target, CompressionLevel.Optimal, leaveOpen: true);
+            await using var decrypted = BackupCipher.OpenIfEncrypted(_partial, _keys);
+            await (decrypted ?? _partial).CopyToAsync(packer, cancellationToken);
+        }
     }
 
     public void Dispose()
     {
+        KeepLastChunk();
         var isEmpty = _partial.CanSeek && _partial.Length == 0;
         _earlier?.Dispose();
         Tally.Dispose();
-        _plain?.Dispose();
+        _encrypting?.Dispose();
         _partial.Dispose();
         if (isEmpty)
         {
@@ -102,13 +103,77 @@ internal sealed class ExportFile : IDisposable
         BufferSize = 0, // Otherwise a full disk would fail again when the file is closed.
     }));
 
+    /// <summary>Saves what an interrupted run has read last, for the run that continues it.</summary>
+    private void KeepLastChunk()
+    {
+        try
+        {
+            if (_partial.CanWrite && Tally.Bytes > 0)
+            {
+                _encrypting?.Complete();
+            }
+        }
+        catch (Exception failure) when (failure is IOException or ArgumentOutOfRangeException)
+        {
+            // The disk is full, or the file too large. The next run reads these registers again.
+        }
+    }
+
+    /// <summary>Returns the lines of the earlier run, up to the first chunk that it has not completed.</summary>
+    private ScratchStream CopyEarlier()
+    {
+        var copy = ScratchFile.Create();
+        try
+        {
+            using var decrypted = BackupCipher.OpenIfEncrypted(_partial, _keys);
+            (decrypted ?? _partial).CopyTo(copy);
+            return copy;
+        }
+        catch (InvalidDataException wrong) when (!BackupCipher.LacksKey(wrong))
+        {
+            return copy;
+        }
+        catch (Exception failure) when (failure is InvalidDataException or IOException)
+        {
+            copy.Dispose();
+            throw AdminException.Invalid($"{_partial.Name} cannot be continued. {failure.Message}");
+        }
+    }
+
+    /// <summary>
+    /// Keeps the first bytes, and returns the stream for the next ones. An encrypted file is written anew, because
+    /// other text under the same nonce would break its encryption.
+    /// </summary>
+    private Stream Continue(ScratchStream? copy, long bytes)
+    {
+        _partial.SetLength(_keys is null ? bytes : 0);
+        _partial.Position = _partial.Length;
+        if (_keys is null)
+        {
+            return _partial;
+        }
+
+        _encrypting?.Dispose();
+        _encrypting = new EncryptingStream(_partial, _keys);
+        copy?.Position = 0;
+        var buffer = new byte[BackupCipher.ChunkBytes];
+        for (var left = bytes; left > 0; left -= buffer.Length)
+        {
+            var slice = buffer.AsSpan(0, (int)Math.Min(left, buffer.Length));
+            copy!.ReadExactly(slice);
+            _encrypting.Write(slice);
+        }
+
+        return _encrypting;
+    }
+
     /// <summary>Reads the valid lines of the earlier run; null if they are damaged.</summary>
-    private ExportReader? ReadEarlier(ExportHeader header)
+    private ExportReader? ReadEarlier(Stream lines, ExportHeader header)
     {
         ExportReader? reader = null;
         try
         {
-            reader = new ExportReader(_partial);
+            reader = new ExportReader(lines);
             var found = reader.Header;
             if ((found.Kind, found.ClusterId, found.Prefix) != (header.Kind, header.ClusterId, header.Prefix))
             {

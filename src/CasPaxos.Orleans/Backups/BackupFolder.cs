@@ -11,7 +11,10 @@ namespace CasPaxos.Orleans.Backups;
 /// The scheduled backups of one cluster in a folder, which other silos, clusters and people may use too. A file gets
 /// its name only when it is synced and checked.
 /// </summary>
-internal sealed class BackupFolder(string folder, Guid cluster)
+/// <param name="folder">The folder.</param>
+/// <param name="cluster">The cluster.</param>
+/// <param name="keys">Null to write plain files. An encrypted file has the same name, for archiving scripts.</param>
+internal sealed class BackupFolder(string folder, Guid cluster, BackupKeys? keys = null)
 {
     private const string Listing = "-listing";
     private const string Incomplete = "-incomplete";
@@ -104,30 +107,43 @@ internal sealed class BackupFolder(string folder, Guid cluster)
 
     public string PartialOf(Guid run) => Path.Combine(folder, $"{_prefix}{run:n}.partial");
 
-    private static async Task PackAsync(FileStream file, Func<ExportWriter, Task> write)
+    private async Task PackAsync(FileStream file, Func<ExportWriter, Task> write)
     {
         using var tally = new ExportTally();
+        EncryptingStream? encrypting = null;
         var packer = NewPacker();
         try
         {
             await write(new ExportWriter(packer, tally, () =>
             {
-                packer.Dispose();
+                Close();
                 file.SetLength(0);
                 return packer = NewPacker();
             }));
         }
         finally
         {
-            await packer.DisposeAsync();
+            Close();
         }
 
-        GZipStream NewPacker() => new(file, CompressionLevel.Optimal, leaveOpen: true);
+        GZipStream NewPacker()
+        {
+            encrypting = keys is null ? null : new EncryptingStream(file, keys);
+            return new(encrypting ?? (Stream)file, CompressionLevel.Optimal, leaveOpen: true);
+        }
+
+        void Close()
+        {
+            using var ended = encrypting;
+            packer.Dispose();
+            ended?.Complete();
+        }
     }
 
     private (string Path, ExportSurvey Content) Publish(FileStream file, CancellationToken cancellationToken)
     {
-        var content = new ExportSurvey(file, wants: null, new LogSurvey(), cancellationToken);
+        using var decrypted = BackupCipher.OpenIfEncrypted(file, keys);
+        var content = new ExportSurvey(decrypted ?? file, wants: null, new LogSurvey(), cancellationToken);
         var kind = content.UnreadableCount > 0 ? Incomplete : content.Header.OneMoment ? "" : Listing;
         var time = content.Header.Began.UtcDateTime.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
         var path = Path.Combine(folder, $"{_prefix}{time}{kind}.jsonl.gz");
@@ -138,13 +154,14 @@ internal sealed class BackupFolder(string folder, Guid cluster)
     private IEnumerable<string> Find(string pattern) => Directory.GetFiles(folder, $"{_prefix}*")
         .Where(path => Regex.IsMatch(Path.GetFileName(path), $@"^{_prefix}{pattern}\z"));
 
-    /// <summary>A name alone does not show that this cluster has written a file.</summary>
+    /// <summary>A name alone does not show that this cluster has written a file. One without its key stays.</summary>
     private bool IsOwn(string path)
     {
         try
         {
             using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete);
-            using var reader = new ExportReader(file);
+            using var decrypted = BackupCipher.OpenIfEncrypted(file, keys);
+            using var reader = new ExportReader(decrypted ?? file);
             return reader.Header.Kind == ExportKind.Backup && reader.Header.ClusterId == cluster;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or InvalidDataException)

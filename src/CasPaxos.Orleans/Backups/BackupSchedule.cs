@@ -21,6 +21,7 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
     private readonly BackupWatch _watch;
     private readonly ClockWatch _clocks;
     private readonly CasPaxosOptions _options;
+    private readonly ContinuousSettings _settings;
     private readonly string _silo;
     private readonly ILogger _logger;
     private readonly TimeSpan _lookInterval;
@@ -36,12 +37,14 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
         JobRunner jobs,
         ILocalSiloDetails silo,
         IOptions<CasPaxosOptions> options,
+        ContinuousSettings settings,
         ILogger<BackupSchedule> logger)
     {
         (_registers, _watch, _clocks, _options, _logger) = (registers, watch, clocks, options.Value, logger);
         _silo = silo.SiloAddress.Endpoint.ToString();
         _lookInterval = BackupRecord.LookInterval(_options.BackupInterval);
         _jobs = jobs;
+        _settings = settings;
     }
 
     private RegisterClient Client => _registers.Client;
@@ -52,9 +55,9 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
         OnWritten = _watch.Show,
     };
 
-    private LastBackupCheck LastBackup => field ??= new(Client.Time, _options.BackupRate);
+    private LastBackupCheck LastBackup => field ??= new(Client.Time, _options.BackupRate, _settings.ReadKeys);
 
-    private BackupFolder Folder => new(_options.BackupFolder!, Client.Configuration.ClusterId);
+    private BackupFolder Folder => new(_options.BackupFolder!, Client.Configuration.ClusterId, _settings.ReadKeys());
 
     public void Participate(ISiloLifecycle lifecycle)
     {
@@ -146,9 +149,10 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
         var pace = Pace.ForPeriodic(Client, _options.BackupRate, patience);
         var backup = new Backup(Client, BackupMode.Best, pace, LogWarning);
         var header = await Exporter.DescribeAsync(Client, ExportKind.Backup, prefix: "", stop);
-        var (path, content) = await Folder.WriteAsync(
+        var folder = Folder;
+        var (path, content) = await folder.WriteAsync(
             run.Id, writer => backup.WriteAsync(writer, header, earlier: null, stop), stop);
-        TryDelete(() => Folder.Prune(path, _options.BackupsKept));
+        TryDelete(() => folder.Prune(path, _options.BackupsKept));
         if (content.UnreadableCount > 0)
         {
             Fail($"{path} lacks {content.UnreadableCount} registers. 'caspaxos check backup' names them.");
@@ -158,6 +162,12 @@ internal sealed partial class BackupSchedule : ILifecycleParticipant<ISiloLifecy
         LastBackup.Trust(path);
         LogWritten(path, content.Trailer.Registers, content.Header.OneMoment);
         _job!.Report(problem: null);
+        if (!content.Header.OneMoment)
+        {
+            // It is not repeated at once, because a cause that lasts would keep the cluster busy with backups.
+            _watch.Telemetry.Failed();
+        }
+
         var good = new GoodBackup(content.Header.Began, _silo, Path.GetFileName(path), content.Header.OneMoment);
         return record => record with { Written = header.Began, Good = good, FailedOn = null };
     }

@@ -1,3 +1,4 @@
+using CasPaxos.Increments;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Service;
 using CasPaxos.Registers.Backups;
@@ -27,6 +28,7 @@ internal sealed partial class ContinuousSchedule : ILifecycleParticipant<ISiloLi
     private readonly TimeSpan _lookInterval;
     private readonly JobRunner _jobs;
     private JobLoop? _job;
+    private bool _mayWrite;
 
     public ContinuousSchedule(
         SiloRegisters registers,
@@ -92,7 +94,7 @@ internal sealed partial class ContinuousSchedule : ILifecycleParticipant<ISiloLi
         for (var failures = 0; keeper.Base is not null || failures < (keeper.HasWritten ? FailuresMax : 1);)
         {
             var began = Time.GetTimestamp();
-            var (problem, failure) = await TryStepAsync(keeper, stop);
+            var (problem, failure) = await TryStepAsync(keeper, store, stop);
             _job!.Report(problem);
             Hint(keeper.State);
             failures = problem is null ? 0 : failures + 1;
@@ -133,12 +135,27 @@ internal sealed partial class ContinuousSchedule : ILifecycleParticipant<ISiloLi
         }
     }
 
+    /// <summary>
+    /// True if the place has an unencrypted backup that goes on: of this cluster, or else of one before a restore. To
+    /// stop it for the lack of a key would do more harm.
+    /// </summary>
+    private async Task<bool> ContinuesPlainAsync(ChainStore store, CancellationToken stop)
+    {
+        var files = await store.ListAsync("", stop);
+        var own = ChainFile.FolderOf(_registers.Client.Configuration.ClusterId);
+        var newest = files.Where(file => file.Folder == own).MaxBy(static file => file.Number)
+            ?? files.MaxBy(static file => file.Moment);
+        return newest is { IsEncrypted: false };
+    }
+
     /// <returns>The problem; null if there is none.</returns>
-    private async Task<(string? Problem, Exception? Cause)> TryStepAsync(ChainKeeper keeper, CancellationToken stop)
+    private async Task<(string? Problem, Exception? Cause)> TryStepAsync(
+        ChainKeeper keeper, ChainStore store, CancellationToken stop)
     {
         try
         {
-            return (await keeper.StepAsync(_settings.ReadKeys, stop), null);
+            _mayWrite = _mayWrite || _settings.MissingKey is null || await ContinuesPlainAsync(store, stop);
+            return (_mayWrite ? await keeper.StepAsync(_settings.ReadKeys, stop) : _settings.MissingKey, null);
         }
 #pragma warning disable CA1031 // Whatever it is, the next step must run.
         catch (Exception failure)

@@ -18,6 +18,16 @@ internal sealed class ContinuousSettings(IOptions<CasPaxosOptions> options) : IC
 
     public bool IsOn => !string.IsNullOrWhiteSpace(options.Value.ContinuousBackup);
 
+    /// <summary>True if the silo writes the continuous backup or scheduled ones. Both have the same keys.</summary>
+    public bool MakesBackups => IsOn || options.Value.BackupFolder is not null;
+
+    /// <summary>Says that the continuous backup has no key although its place needs one; otherwise null.</summary>
+    public string? MissingKey =>
+        IsOn && string.IsNullOrWhiteSpace(options.Value.ContinuousBackupKeyFile) && Place.NeedsKey
+            ? "A backup in S3 or Azure needs a key. Name one in CasPaxos:ContinuousBackupKeyFile. If it is meant to " +
+                $"have none, end the address in CasPaxos:ContinuousBackup with {BackupPlace.Unencrypted}."
+            : null;
+
     public BackupPlace Place => new(options.Value.ContinuousBackup!);
 
     public ChainSettings Chain => new(
@@ -48,7 +58,8 @@ internal sealed class ContinuousSettings(IOptions<CasPaxosOptions> options) : IC
                 nameof(options.ContinuousBackupInterval));
         }
 
-        if (options.ContinuousBackup is null && (options.ContinuousBackupKeyFile is not null
+        var hasIdleKey = options.ContinuousBackupKeyFile is not null && options.BackupDirectory is null;
+        if (options.ContinuousBackup is null && (hasIdleKey
             || options.ContinuousBackupDays != usual.ContinuousBackupDays
             || options.ContinuousBackupInterval != usual.ContinuousBackupInterval))
         {
@@ -59,7 +70,7 @@ internal sealed class ContinuousSettings(IOptions<CasPaxosOptions> options) : IC
         }
     }
 
-    /// <summary>Reads the key file as it is now; null if the backup is not encrypted.</summary>
+    /// <summary>Reads the key file as it is now; null if backups are not encrypted.</summary>
     /// <exception cref="FormatException">It cannot be read, or has no valid keys.</exception>
     public BackupKeys? ReadKeys() => options.Value.ContinuousBackupKeyFile?.Trim() is [_, ..] path
         ? BackupKeys.Read(path)
@@ -70,6 +81,10 @@ internal sealed class ContinuousSettings(IOptions<CasPaxosOptions> options) : IC
         if (IsOn)
         {
             Validate(nameof(CasPaxosOptions.ContinuousBackup), () => Place);
+        }
+
+        if (MakesBackups)
+        {
             Validate(nameof(CasPaxosOptions.ContinuousBackupKeyFile), ReadKeys);
         }
     }

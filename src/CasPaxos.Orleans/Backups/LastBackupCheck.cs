@@ -1,3 +1,4 @@
+using CasPaxos.Registers.Backups;
 using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Orleans.Backups;
@@ -6,7 +7,7 @@ namespace CasPaxos.Orleans.Backups;
 /// Reads the last scheduled backup again when its size or time has changed. A missing file is no finding, because it
 /// may be in another silo's folder, or a script may have moved it to an archive.
 /// </summary>
-internal sealed class LastBackupCheck(TimeProvider time, int rate)
+internal sealed class LastBackupCheck(TimeProvider time, int rate, Func<BackupKeys?> readKeys)
 {
     private (string Path, long Bytes, DateTime Written)? _seen;
 
@@ -50,7 +51,8 @@ internal sealed class LastBackupCheck(TimeProvider time, int rate)
     private async Task ReadAsync(string path, CancellationToken stop)
     {
         await using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete);
-        using var reader = new ExportReader(file);
+        await using var decrypted = BackupCipher.OpenIfEncrypted(file, readKeys());
+        using var reader = new ExportReader(decrypted ?? file);
         var pace = new Pace(time, rate);
         await foreach (var page in new ExportContent(reader.Header, reader.ReadAll()).Pages)
         {

@@ -18,6 +18,7 @@ internal static class SiloAdmin
         ListSilos = () => ListRunningSilos(services.GetRequiredService<IClusterMembershipService>()),
         OpenMembershipAsync = stop => OpenAsync(FindMembership(services), stop),
         FindCaller = () => services.GetService<IGrainContextAccessor>()?.GrainContext?.GrainId,
+        BackupKeyFile = services.GetRequiredService<IOptions<CasPaxosOptions>>().Value.ContinuousBackupKeyFile,
     });
 
     /// <summary>The membership may have its own databases.</summary>

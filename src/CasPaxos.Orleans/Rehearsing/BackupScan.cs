@@ -6,15 +6,16 @@ namespace CasPaxos.Orleans.Rehearsing;
 
 /// <summary>Reads a backup file, or one moment of a continuous backup, for a rehearsal.</summary>
 internal sealed class BackupScan(
-    RehearsalOptions options, Func<RehearsedSource, RegisterCheck> checkOf, Action<string> warn)
+    RehearsalOptions options, string? siloKeyFile, Func<RehearsedSource, RegisterCheck> checkOf, Action<string> warn)
 {
     /// <returns>What it has read, for people.</returns>
     public async Task<string> RunAsync(CancellationToken stop)
     {
+        // A rehearsal may run where the silo's key file is missing. For a file, it is read only if that needs it.
         var source = new BackupSource(options.Backup!)
         {
             At = options.At,
-            KeyFile = options.BackupKeyFile,
+            KeyFile = options.BackupKeyFile ?? (BackupInput.IsPlace(options.Backup!) ? null : siloKeyFile),
         };
         try
         {

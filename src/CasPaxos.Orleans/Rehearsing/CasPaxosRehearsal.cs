@@ -1,3 +1,6 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+
 namespace CasPaxos.Orleans.Rehearsing;
 
 /// <summary>
@@ -26,10 +29,11 @@ public static class CasPaxosRehearsal
             tally.Add(grainType: "", key: null, [Observation.NotChecked(gap)]);
         }
 
+        var keyFile = services.GetService<IOptions<CasPaxosOptions>>()?.Value.ContinuousBackupKeyFile;
         var source = await Task.Run(
             () => options.Backup is null
                 ? new ClusterScan(services, options, CheckOf).RunAsync(cancellationToken)
-                : new BackupScan(options, CheckOf, tally.Warn).RunAsync(cancellationToken),
+                : new BackupScan(options, keyFile, CheckOf, tally.Warn).RunAsync(cancellationToken),
             cancellationToken);
         return tally.ToReport(source, options.Accepted);
 

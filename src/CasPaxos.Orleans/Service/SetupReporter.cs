@@ -1,8 +1,10 @@
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Backups;
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Overviews;
 using CasPaxos.Orleans.Validation;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 
 namespace CasPaxos.Orleans.Service;
@@ -18,7 +20,8 @@ internal sealed class SetupReporter(
     SharedSettings shared,
     IEnumerable<ICertificateSource> certificates,
     IEnumerable<OptionsCheck> checks,
-    IEnumerable<SetupPart> parts)
+    IEnumerable<SetupPart> parts,
+    IServiceProvider services)
 {
     /// <summary>By how much the verification may lag. Reading a large base takes hours.</summary>
     private static readonly TimeSpan LagMax = TimeSpan.FromDays(2);
@@ -36,7 +39,8 @@ internal sealed class SetupReporter(
                 .. settings.IsOn ? new[] { ViewOf(continuous.Health) } : [],
                 .. options.Value.BackupFolder is null ? [] : new[] { ViewOf(scheduled.Health) },
             ],
-            BackupProblem = coverage.Gap ?? (settings.IsOn ? FindKeyProblem() : null),
+            BackupProblem = coverage.Gap ?? (settings.MakesBackups ? FindKeyProblem() : null),
+            PlainDatabases = ListPlainDatabases(),
             Shared = shared.List(),
         },
         static (setup, part) => part(setup));
@@ -53,11 +57,19 @@ internal sealed class SetupReporter(
         return new($"{health}", health.NeedsAttention, health.LastGood - verified < LagMax ? verified : null);
     }
 
+    /// <summary>Providers may have databases of their own.</summary>
+    private List<string> ListPlainDatabases() =>
+    [
+        .. (services.GetService<ProviderHosts>()?.Hosts ?? []).Append(services.GetService<RegisterHost>())
+            .SelectMany(static host => host is { IsOpen: true } ? host.View.Slots : [])
+            .Where(static slot => slot?.LacksTls() == true).Select(static slot => slot!.Address!).Distinct(),
+    ];
+
     private string? FindKeyProblem()
     {
         try
         {
-            return settings.ReadKeys()?.Warning;
+            return settings.MissingKey ?? settings.ReadKeys()?.Warning;
         }
         catch (FormatException wrong)
         {

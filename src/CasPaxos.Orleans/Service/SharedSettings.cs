@@ -59,7 +59,7 @@ internal sealed class SharedSettings(
         .. Fixed,
         .. ListClusters(),
         Digest("CasPaxos:Access", access.Rules.Describe()),
-        .. continuous.IsOn && FindKeyId() is { } key ? [key] : Array.Empty<SharedSetting>(),
+        .. continuous.MakesBackups && FindKeyId() is { } key ? [key] : Array.Empty<SharedSetting>(),
     ];
 
     public static PropertyInfo? FindProperty(Type options, string setting) => options.GetProperty(

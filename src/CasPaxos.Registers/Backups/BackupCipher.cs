@@ -11,12 +11,13 @@ namespace CasPaxos.Registers.Backups;
 /// </remarks>
 internal static class BackupCipher
 {
+    public const int HeaderBytes = SaltAt + 32;
+    public const int ChunkBytes = 64 * 1024;
+    public const int TagBytes = 16;
+
     private const byte Format = 1;
     private const int IdAt = 8;
     private const int SaltAt = IdAt + BackupKeys.IdBytes;
-    private const int HeaderBytes = SaltAt + 32;
-    private const int ChunkBytes = 64 * 1024;
-    private const int TagBytes = 16;
 
     private static ReadOnlySpan<byte> Magic => "CPcrypt"u8;
 
@@ -30,45 +31,62 @@ internal static class BackupCipher
         return start.SequenceEqual(Magic);
     }
 
-    public static async Task EncryptAsync(Stream plain, Stream target, BackupKeys keys, CancellationToken stop)
+    /// <summary>Lets a function write to a stream, and encrypts that unless there are no keys.</summary>
+    public static async Task WriteAsync(
+        Stream target, BackupKeys? keys, Func<Stream, Task> write, CancellationToken stop)
     {
-        var (id, key) = keys.Current;
-        byte[] header =
-            [.. Magic, Format, .. Convert.FromHexString(id), .. RandomNumberGenerator.GetBytes(HeaderBytes - SaltAt)];
-        await target.WriteAsync(header, stop);
-        using var cipher = CipherOf(key, header);
-        var chunk = new byte[ChunkBytes + TagBytes];
-        for (var (number, length) = (0L, ChunkBytes); length == ChunkBytes; number++)
-        {
-            length = await plain.ReadAtLeastAsync(chunk.AsMemory(0, ChunkBytes), ChunkBytes, false, stop);
-            var text = chunk.AsSpan(0, length);
-            cipher.Encrypt(NonceOf(number, length), text, text, chunk.AsSpan(length, TagBytes));
-            await target.WriteAsync(chunk.AsMemory(0, length + TagBytes), stop);
-        }
+        await using var encrypting = keys is null ? null : new EncryptingStream(target, keys);
+        await write(encrypting ?? target);
+        await (encrypting?.CompleteAsync(stop) ?? ValueTask.CompletedTask);
     }
+
+    public static Task EncryptAsync(Stream plain, Stream target, BackupKeys keys, CancellationToken stop) =>
+        WriteAsync(target, keys, encrypting => plain.CopyToAsync(encrypting, stop), stop);
 
     /// <exception cref="InvalidDataException">The key is missing, or the file is not as it was written.</exception>
     public static async Task DecryptAsync(Stream file, Stream target, BackupKeys? keys, CancellationToken stop)
     {
-        var (header, chunk) = (new byte[HeaderBytes], new byte[ChunkBytes + TagBytes]);
-        var isWhole = await file.ReadAtLeastAsync(header, HeaderBytes, false, stop) == HeaderBytes;
-        using var cipher = CipherOf(isWhole ? FindKey(header, keys) : throw Changed(), header);
-        for (var (number, length) = (0L, ChunkBytes); length == ChunkBytes; number++)
-        {
-            length = await file.ReadAtLeastAsync(chunk, chunk.Length, false, stop) - TagBytes;
-            try
-            {
-                var text = length < 0 ? throw Changed() : chunk.AsSpan(0, length);
-                cipher.Decrypt(NonceOf(number, length), text, chunk.AsSpan(length, TagBytes), text);
-            }
-            catch (AuthenticationTagMismatchException)
-            {
-                throw Changed();
-            }
-
-            await target.WriteAsync(chunk.AsMemory(0, length), stop);
-        }
+        await using var plain = new DecryptingStream(file, keys);
+        await plain.CopyToAsync(target, ChunkBytes, stop);
     }
+
+    /// <summary>Returns the content of an encrypted file; null for a plain one.</summary>
+    /// <exception cref="InvalidDataException">The key is missing.</exception>
+    public static Stream? OpenIfEncrypted(Stream file, BackupKeys? keys) =>
+        IsEncrypted(file) ? new DecryptingStream(file, keys) : null;
+
+    /// <summary>Fills the header of a new file, and returns the file's cipher.</summary>
+    public static AesGcm Begin(Span<byte> header, BackupKeys keys)
+    {
+        byte[] bytes =
+        [
+            .. Magic, Format, .. Convert.FromHexString(keys.Current.Id),
+            .. RandomNumberGenerator.GetBytes(HeaderBytes - SaltAt),
+        ];
+        bytes.CopyTo(header);
+        return CipherOf(keys.Current.Key, bytes);
+    }
+
+    /// <summary>Returns the cipher of a file.</summary>
+    /// <exception cref="InvalidDataException">The key is missing, or the header is damaged.</exception>
+    public static AesGcm ReadHeader(Stream file, BackupKeys? keys)
+    {
+        var header = new byte[HeaderBytes];
+        file.Position = 0;
+        var isWhole = file.ReadAtLeast(header, HeaderBytes, throwOnEndOfStream: false) == HeaderBytes;
+        return CipherOf(isWhole ? FindKey(header, keys) : throw Changed(), header);
+    }
+
+    public static byte[] NonceOf(long number, int length)
+    {
+        var nonce = new byte[12];
+        BinaryPrimitives.WriteInt64BigEndian(nonce, number);
+        nonce[^1] = (byte)(length < ChunkBytes ? 1 : 0);
+        return nonce;
+    }
+
+    public static InvalidDataException Changed() =>
+        new("It fails the check of its encryption. Some of its bytes were changed, or it is cut off.");
 
     /// <summary>True if another key or version may read the file, so that the failure proves no damage.</summary>
     public static bool LacksKey(InvalidDataException failure) => failure.GetBaseException() is CryptographicException;
@@ -91,15 +109,4 @@ internal static class BackupCipher
 
     private static AesGcm CipherOf(byte[] key, byte[] header) =>
         new(HKDF.DeriveKey(HashAlgorithmName.SHA256, key, outputLength: 32, header[SaltAt..], header), TagBytes);
-
-    private static byte[] NonceOf(long number, int length)
-    {
-        var nonce = new byte[12];
-        BinaryPrimitives.WriteInt64BigEndian(nonce, number);
-        nonce[^1] = (byte)(length < ChunkBytes ? 1 : 0);
-        return nonce;
-    }
-
-    private static InvalidDataException Changed() =>
-        new("It fails the check of its encryption. Some of its bytes were changed, or it is cut off.");
 }

@@ -5,6 +5,12 @@ namespace CasPaxos.Registers.Backups;
 /// <summary>Where continuous backups are: a folder, an S3 bucket or an Azure container.</summary>
 internal sealed class BackupPlace
 {
+    /// <summary>
+    /// Ends an address whose backup is to have no key. It is a fragment and no setting, so that release 0.8, which
+    /// refuses unknown settings, still starts with it.
+    /// </summary>
+    public const string Unencrypted = "#unencrypted";
+
     private const string Forms =
         "Name a folder, s3://BUCKET/PREFIX, azure://CONTAINER/PREFIX or " +
         "https://ACCOUNT.blob.core.windows.net/CONTAINER/PREFIX.";
@@ -15,8 +21,14 @@ internal sealed class BackupPlace
     public BackupPlace(string text)
     {
         _text = text.Trim().Trim('"', '\'');
-        Open().Dispose();
+        var isMeantPlain = IsAddress(_text) && _text.EndsWith(Unencrypted, StringComparison.OrdinalIgnoreCase);
+        _text = isMeantPlain ? _text[..^Unencrypted.Length] : _text;
+        using var storage = Open();
+        NeedsKey = !isMeantPlain && storage is not FolderStorage;
     }
+
+    /// <summary>True for S3 and Azure, unless the address ends with <see cref="Unencrypted"/>.</summary>
+    public bool NeedsKey { get; }
 
     /// <summary>True unless the text is a path.</summary>
     public static bool IsAddress(string text) => text.Contains("://", StringComparison.Ordinal);

@@ -65,6 +65,9 @@ internal sealed record OpenedSlot(
 
     /// <summary>True if batches that reach the store at the same time share a commit.</summary>
     public bool HasGroupCommit { get; init; }
+
+    /// <summary>Says whether the store is a database on another machine, to which TLS is not demanded.</summary>
+    public Func<bool> LacksTls { get; init; } = static () => false;
 }
 
 /// <summary>

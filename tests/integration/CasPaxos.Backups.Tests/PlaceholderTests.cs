@@ -16,6 +16,9 @@ public sealed class PlaceholderTests : IAsyncLifetime, IDisposable
     private static readonly string Queue = new QueueName(Provider, 0).Log;
     private static readonly MoveRecord Move = MoveRecord.Begin(new("shop", "Default", "grains"), default);
 
+    /// <summary>Acceptors in memory take no snapshots.</summary>
+    private static ImportOptions Options => FileImport.NewOptions() with { AcceptLoss = true };
+
     private readonly TemporaryFolder _folder = new("caspaxos-placeholder-");
     private readonly RegisterClient _source = MemoryCluster.Create();
     private readonly RegisterClient _target = MemoryCluster.Create();
@@ -54,7 +57,7 @@ public sealed class PlaceholderTests : IAsyncLifetime, IDisposable
         var (empty, used) = (new QueueName(Provider, 1).Log, new QueueName(Provider, 2).Log);
         var other = new QueueName(Provider with { Name = "other" }, 1).Log;
         await Task.WhenAll(new[] { empty, used, other }.Select(name => logs.GetLog(name).CreateAsync()));
-        var (input, options) = (new BackupInput(Backup, static _ => { }), FileImport.NewOptions());
+        var (input, options) = (new BackupInput(Backup, static _ => { }), Options);
         await using var file = await input.OpenAsync(default);
         var importer = await Importer.CheckAsync(
             _target, file, input.Survey(file, null, default), options with { IsRestore = true }, default);
@@ -100,7 +103,7 @@ public sealed class PlaceholderTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task Queues_and_jobs_come_last_and_an_event_that_was_published_meanwhile_stays()
     {
-        var (input, options) = (new BackupInput(Backup, static _ => { }), FileImport.NewOptions());
+        var (input, options) = (new BackupInput(Backup, static _ => { }), Options);
         await using var file = await input.OpenAsync(default);
         var importer = await Importer.CheckAsync(
             _target, file, input.Survey(file, null, default), options with { IsRestore = true }, default);
@@ -128,7 +131,7 @@ public sealed class PlaceholderTests : IAsyncLifetime, IDisposable
     }
 
     private Task<RestoreResult> RestoreAsync() =>
-        new BackupAdmin(_target).ImportAsync(Backup, new(), isRestore: true, default);
+        new BackupAdmin(_target).ImportAsync(Backup, new() { AcceptLoss = true }, isRestore: true, default);
 
     private async Task<int> ReadQueueAsync()
     {

@@ -18,6 +18,7 @@ public sealed class ProductionCheckTests
         Backups = [new("Recent.", NeedsAttention: false, DateTimeOffset.UnixEpoch)],
         Shared = [new("CasPaxos:Shards", "1"), new($"{SharedSetting.OfBackup}KeyFile", "no key")],
         Degradations = [],
+        PlainDatabases = [],
     };
 
     private static readonly Func<ClusterFacts, Finding>[] Checks =
@@ -40,6 +41,20 @@ public sealed class ProductionCheckTests
         Assert.Equal("Backup Fail", Judge(Facts(Good with { Backups = [Good.Backups[0] with { Verified = null }] })));
         Assert.Equal(
             "Backup Fail", Judge(Facts(Good with { Backups = [Good.Backups[0] with { NeedsAttention = true }] })));
+    }
+
+    [Theory]
+    [InlineData("db0:5432/shop", new string[0], "")]
+    [InlineData("db0:5432/shop", new[] { "db0:5432/shop" }, "Tls Fail")]
+    [InlineData("https://node0", new[] { "other:5432/reminders" }, "Tls Fail")]
+    [InlineData("db0:5432/shop", null, "Tls Unknown")]
+    [InlineData("grain storage first", new string[0], "Tls Unknown")]
+    public void A_distant_database_without_TLS_fails(string replica, string[]? plain, string expected)
+    {
+        var facts = Facts(Good with { PlainDatabases = plain });
+        SlotView[] slots = [.. facts.Overview!.Slots.Select(slot => slot with { Address = replica })];
+
+        Assert.Equal(expected, Judge(facts with { Overview = facts.Overview with { Slots = slots } }));
     }
 
     [Fact]

@@ -50,7 +50,7 @@ public sealed class PackedStateTests
         var file = await ExportAsync(isFilePacked);
         var target = NewCluster();
 
-        var restored = await ImportAsync(target, file, Import with { IsRestore = true });
+        var restored = await ImportAsync(target, file, Import with { IsRestore = true, AcceptLoss = true });
         var imported = await ImportAsync(_registers, file, Import);
 
         Assert.Equal((ImportResult.Created, ImportResult.Unchanged), (restored, imported));

@@ -178,6 +178,17 @@ public sealed class ChartValueTests
         Assert.Equal(("http", protocol), (port.Name, port.AppProtocol));
     }
 
+    [SkippableTheory]
+    [InlineData("backup: {destination: 's3://a/b', encrypt: false}", "s3://a/b#unencrypted")]
+    [InlineData("backup: {destination: 's3://a/b', keySecret: key}", "s3://a/b")]
+    [InlineData("backup: {existingClaim: claim, encrypt: false}", "/backups")]
+    public async Task The_silos_learn_of_a_choice_against_a_key(string values, string place)
+    {
+        var (_, output) = await RenderAsync(values);
+
+        Assert.Contains($"{{name: CasPaxos__ContinuousBackup, value: \"{place}\"}}", output);
+    }
+
     [SkippableFact]
     public async Task A_second_secret_in_env_takes_the_place_of_that_of_the_chart()
     {

@@ -119,7 +119,7 @@ public sealed class LaterReleaseTests(SampleServer samples)
         await PostgresCluster.InitializeAsync(
             [.. Sample.Slots.Select(sample.ConnectionString)], new PostgresInitOptions { AllowSharedServer = true });
 
-        (await sample.RunAsync("restore", Sample.PathOf(folder, "export"))).Ends(0);
+        (await sample.RunAsync("restore", Sample.PathOf(folder, "export"), "--accept-loss")).Ends(0);
 
         Assert.Equal(table, (await sample.RunAsync("get", "membership/shop/shop")).Ends(0).Line);
     }

@@ -2,6 +2,7 @@ using System.Text.Json;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Backups;
 using CasPaxos.Orleans.Testing;
+using CasPaxos.Registers.Backups;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Testing;
 using Microsoft.Extensions.Options;
@@ -53,6 +54,41 @@ public sealed class BackupScheduleTests : IDisposable
         Assert.Equal(
             "There is no good backup yet, after 03:00:00. The next one is overdue.",
             $"{BackupWatch.Describe(new BackupRecord(Noon), Hour, Noon.AddHours(3))}");
+    }
+
+    [Fact]
+    public void A_backup_that_is_no_snapshot_degrades_the_health()
+    {
+        var torn = BackupWatch.Describe(Made with { Good = Made.Good! with { OneMoment = false } }, Hour, Noon);
+
+        Assert.False(BackupWatch.Describe(Made, Hour, Noon).NeedsAttention);
+        Assert.True(torn.Degrades);
+        Assert.Contains("not a consistent snapshot", $"{torn}");
+    }
+
+    [Fact]
+    public async Task An_encrypted_file_is_checked_and_deleted_only_with_its_key()
+    {
+        var lost = await WriteAsync(new BackupFolder(Folder, _cluster, NewKeys()), 1);
+        await WriteAsync(new BackupFolder(Folder, _cluster), 2);
+        var keys = NewKeys();
+        var folder = new BackupFolder(Folder, _cluster, keys);
+        await WriteAsync(folder, 3);
+        var latest = await WriteAsync(folder, 4);
+        var check = new LastBackupCheck(TimeProvider.System, rate: 1000, () => keys);
+
+        folder.Prune(latest, kept: 1);
+
+        Assert.Equal([lost, latest], Files());
+        Assert.Null(await check.FindDamageAsync(latest, isOwn: true, default));
+        await File.AppendAllTextAsync(latest, "x");
+        Assert.NotNull(await check.FindDamageAsync(latest, isOwn: true, default));
+
+        BackupKeys NewKeys()
+        {
+            File.WriteAllText(_folder.PathOf("key"), $"{Guid.NewGuid():N}");
+            return BackupKeys.Read(_folder.PathOf("key"));
+        }
     }
 
     [Fact]

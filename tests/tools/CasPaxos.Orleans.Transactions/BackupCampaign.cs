@@ -151,7 +151,8 @@ internal sealed class BackupCampaign(TemporaryFolder folder, int backups, int se
             var (file, committed) = _files[i];
             var database = await server.CreateDatabaseAsync($"restored_{i}");
             await PostgresCluster.InitializeAsync([database], cancellationToken: token);
-            if (await RunAsync(["restore", file], [database]) is { } failure)
+            string[] restore = isListing ? ["restore", file, "--accept-loss"] : ["restore", file];
+            if (await RunAsync(restore, [database]) is { } failure)
             {
                 throw new InvalidOperationException($"Backup {i + 1} cannot be restored: {failure}");
             }

@@ -41,7 +41,10 @@ internal sealed class MomentCampaign(TemporaryFolder folder, string place, int m
                 : await ObjectServer.StartS3Async();
             ObjectServer.S3Credentials.ToList().ForEach(one => Environment.SetEnvironmentVariable(one.Key, one.Value));
             var campaign = new MomentCampaign(
-                folder, ObjectServer.S3PlaceOf(s3.Port), Math.Max(1, parsed.GetValue(moments)), parsed.GetValue(seed));
+                folder,
+                $"{ObjectServer.S3PlaceOf(s3.Port)}#unencrypted",
+                Math.Max(1, parsed.GetValue(moments)),
+                parsed.GetValue(seed));
             await campaign.RunAsync();
             return await campaign.RestoreAsync() ? 0 : 1;
         });

@@ -7,7 +7,8 @@ namespace CasPaxos.Registers.Tests;
 /// <summary>Rule 30: a restore does not miss the row of a lock that only an absent slot has.</summary>
 public sealed class AbsentSlotRestoreTests
 {
-    private static readonly ImportOptions Restore = new("a test", LeftOut: [LockQueue.KeyPrefix]) { IsRestore = true };
+    private static readonly ImportOptions Restore =
+        new("a test", LeftOut: [LockQueue.KeyPrefix]) { IsRestore = true, AcceptLoss = true };
     private static readonly RegisterKey Job = new($"{LockQueue.KeyPrefix}job");
 
     private readonly GatedAcceptor[] _slots;

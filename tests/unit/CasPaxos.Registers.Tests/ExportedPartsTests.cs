@@ -10,7 +10,7 @@ namespace CasPaxos.Registers.Tests;
 public sealed class ExportedPartsTests
 {
     private static readonly ImportOptions Import = new("a test", LeftOut: []);
-    private static readonly ImportOptions Restore = Import with { IsRestore = true };
+    private static readonly ImportOptions Restore = Import with { IsRestore = true, AcceptLoss = true };
     private static readonly Guid LogId = Guid.NewGuid();
 
     private readonly RegisterClient _source = NewCluster();
@@ -111,8 +111,7 @@ public sealed class ExportedPartsTests
         await writer.FinishAsync(new[] { lines[1..] }.ToAsyncEnumerable(), pace, default);
 
         Assert.Equal("a", Assert.Single(new ExportSurvey(file, null, logs: null, default).Unreadable).Key.Text);
-        Assert.Equal(
-            "1 Created, 1 Unreadable", await ImportAsync(_target, file.ToArray(), Restore with { AcceptLoss = true }));
+        Assert.Equal("1 Created, 1 Unreadable", await ImportAsync(_target, file.ToArray(), Restore));
         Assert.Equal([PartStore.Loss], await PartStore.Of(_target).RestsAsync(default));
         Assert.Equal((2, 0), (await ReadAsync(_target, "b"), await SweepAsync(_target)));
     }

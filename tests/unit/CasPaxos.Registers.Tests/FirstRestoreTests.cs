@@ -10,7 +10,7 @@ public sealed class FirstRestoreTests
 {
     private const int Registers = 2500;
 
-    private static readonly ImportOptions Restore = new("a test", LeftOut: []) { IsRestore = true };
+    private static readonly ImportOptions Restore = new("a test", LeftOut: []) { IsRestore = true, AcceptLoss = true };
 
     private readonly RegisterClient _source = NewCluster();
     private readonly GatedAcceptor[] _slots;

@@ -10,7 +10,7 @@ namespace CasPaxos.Registers.Tests;
 public sealed class ImporterTests
 {
     private static readonly ImportOptions Import = new("a test", LeftOut: ["membership/"]);
-    private static readonly ImportOptions Restore = Import with { IsRestore = true };
+    private static readonly ImportOptions Restore = Import with { IsRestore = true, AcceptLoss = true };
 
     private readonly RegisterClient _source = NewCluster();
     private readonly RegisterClient _target = NewCluster();

@@ -9,7 +9,7 @@ namespace CasPaxos.Registers.Tests;
 public sealed class RestoreStateTests
 {
     private static readonly ImportOptions Import = new("a test", LeftOut: []);
-    private static readonly ImportOptions Restore = Import with { IsRestore = true };
+    private static readonly ImportOptions Restore = Import with { IsRestore = true, AcceptLoss = true };
 
     [Theory]
     [InlineData(true)]

@@ -9,7 +9,7 @@ namespace CasPaxos.Registers.Tests;
 public sealed class RestoredVersionTests
 {
     private static readonly ImportOptions Import = new("a test", LeftOut: [LockQueue.KeyPrefix]);
-    private static readonly ImportOptions Restore = Import with { IsRestore = true };
+    private static readonly ImportOptions Restore = Import with { IsRestore = true, AcceptLoss = true };
     private static readonly RegisterKey Job = new($"{LockQueue.KeyPrefix}job");
 
     private readonly RegisterClient _source = NewCluster();

@@ -44,7 +44,11 @@
 - {name: CasPaxos__Access__1__Token, valueFrom: {secretKeyRef: {name: {{ $secret }}, key: prometheus}}}
 {{- with .Values.backup }}
 {{- if or .destination .existingClaim }}
-- {name: CasPaxos__ContinuousBackup, value: {{ .destination | default "/backups" | replace "$" "$$" | quote }}}
+{{- $place := .destination | default "/backups" }}
+{{- if and (contains "://" $place) (not .encrypt) }}
+{{- $place = print (trimSuffix "#unencrypted" $place) "#unencrypted" }}
+{{- end }}
+- {name: CasPaxos__ContinuousBackup, value: {{ $place | replace "$" "$$" | quote }}}
 - {name: CasPaxos__ContinuousBackupDays, value: {{ quote .days }}}
 {{- end }}
 {{- if .keySecret }}

@@ -77,7 +77,15 @@ internal sealed record ExportHeader(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public JsonObject? GrainKeys { get; init; }
 
+    /// <summary>In a backup: true if its author has asked for a listing.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Listing { get; init; }
+
     public bool OneMoment => Moment is not null;
+
+    /// <summary>True for a backup that should have shown one moment, and does not.</summary>
+    [JsonIgnore]
+    public bool IsTorn => Kind == ExportKind.Backup && !OneMoment && !Listing;
 
     /// <summary>What a reader must know about the file.</summary>
     public string Note => Kind == ExportKind.Salvage

@@ -19,7 +19,7 @@ internal sealed class PartSpool(int buckets = PartSpool.BucketsOfBackup) : IDisp
     private const int HeadBytes = sizeof(long) + (2 * sizeof(int));
 
     private readonly Lock _gate = new();
-    private readonly Lazy<FileStream> _file = new(ScratchFile.Create);
+    private readonly Lazy<ScratchStream> _file = new(ScratchFile.Create);
 
     /// <summary>Where the head of each bucket's last part ends; 0 for an empty bucket.</summary>
     private readonly long[] _last = new long[buckets];
@@ -32,11 +32,13 @@ internal sealed class PartSpool(int buckets = PartSpool.BucketsOfBackup) : IDisp
         var (bucket, name, head) = (BucketOf(PartKeys.StemOfPart(key)), key.ToUtf8(), new byte[HeadBytes]);
         lock (_gate)
         {
-            var file = _file.Value.SafeFileHandle;
+            var file = _file.Value;
             MemoryMarshal.Write(head, new Head(_last[bucket], name.Length, value.Length));
             try
             {
-                RandomAccess.Write(file, [head, name, value], Bytes);
+                file.Position = Bytes;
+                file.Write([.. head, .. name]);
+                file.Write(value.Span);
             }
             catch (IOException failure)
             {
@@ -85,7 +87,7 @@ internal sealed class PartSpool(int buckets = PartSpool.BucketsOfBackup) : IDisp
     private byte[] Read(long offset, int length)
     {
         var bytes = new byte[length];
-        return RandomAccess.Read(_file.Value.SafeFileHandle, bytes, offset) == length
+        return _file.Value.ReadAt(bytes, offset) == length
             ? bytes
             : throw new EndOfStreamException("The temporary file of the parts is cut short.");
     }

@@ -71,7 +71,12 @@ internal sealed class Backup(RegisterClient registers, BackupMode mode, Pace pac
             {
                 if (header is null)
                 {
-                    header = described with { Moment = cut?.Moment, Cut = cut?.Id };
+                    header = described with
+                    {
+                        Moment = cut?.Moment,
+                        Cut = cut?.Id,
+                        Listing = mode == BackupMode.Listing,
+                    };
                     await writer.RestartAsync(header, cancellationToken);
                 }
 

@@ -8,12 +8,13 @@ internal static class ScratchFile
     /// <summary>The environment variable that names the temporary folder.</summary>
     public static string Variable => OperatingSystem.IsWindows() ? "TMP" : "TMPDIR";
 
+    /// <summary>Makes an encrypted file.</summary>
     /// <exception cref="IOException">The folder cannot be used.</exception>
-    public static FileStream Create()
+    public static ScratchStream Create()
     {
         try
         {
-            return OpenAndDelete(Path.GetTempFileName()); // Only its owner can read it.
+            return new(OpenAndDelete(Path.GetTempFileName())); // Only its owner can read it.
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
@@ -23,7 +24,7 @@ internal static class ScratchFile
         }
     }
 
-    /// <summary>Makes the file on the disk of another file instead.</summary>
+    /// <summary>Makes a plain file on the disk of a store, which has the same data unencrypted.</summary>
     public static FileStream CreateBeside(string other)
     {
         var path = $"{other}.scratch-{Guid.NewGuid():N}";
@@ -32,7 +33,7 @@ internal static class ScratchFile
     }
 
     /// <summary>Returns a filled file, at its beginning.</summary>
-    public static async Task<FileStream> FillAsync(Func<FileStream, Task> fill)
+    public static async Task<Stream> FillAsync(Func<Stream, Task> fill)
     {
         var file = Create();
         try

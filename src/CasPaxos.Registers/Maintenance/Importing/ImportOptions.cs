@@ -34,7 +34,10 @@ internal sealed record ImportOptions(string By, IReadOnlyList<string> LeftOut)
     /// <summary>True to report what would happen, and to change nothing.</summary>
     public bool DryRun { get; init; }
 
-    /// <summary>True to accept a file from <see cref="Salvage"/>, or one with undecidable transactions.</summary>
+    /// <summary>
+    /// True to accept a file from <see cref="Salvage"/> or with undecidable transactions, and to restore one that does
+    /// not show one moment.
+    /// </summary>
     public bool AcceptLoss { get; init; }
 
     /// <summary>True if the time in the file is wrong, and the clock of this process is right.</summary>
@@ -79,6 +82,9 @@ internal sealed record ImportOptions(string By, IReadOnlyList<string> LeftOut)
             ? "The file contains only what an undo has replaced. Use undo."
         : IsRestore && file.Header.Prefix.Length > 0
             ? $"The file contains only the keys that begin with '{file.Header.Prefix}'. Use import."
+        : IsRestore && !file.Header.OneMoment && !AcceptLoss
+            ? "The file is a non-atomic export, so the restored registers may not fit together: money that moved " +
+                "between two grains may be in both or in neither. Restore a consistent snapshot, or add --accept-loss."
         : null;
 }
 

@@ -106,7 +106,7 @@ internal sealed class QueueRestoreRun
     private async Task RestoreAsync()
     {
         var silos = new SiloWrites();
-        var options = new ImportOptions("a test", []) { IsRestore = true, Silos = silos };
+        var options = new ImportOptions("a test", []) { IsRestore = true, AcceptLoss = true, Silos = silos };
         var import = new RegisterImport(_client, options, isOwn: false, new LogSurvey(), _random.NextGuid);
         for (; ; _repeats++)
         {

@@ -32,7 +32,12 @@ public sealed class ExportedLogTests
         await writer.FinishAsync(pages, pace, default);
         var target = intoItsOwnCluster ? _source : NewCluster();
 
-        var options = new ImportOptions("a test", LeftOut: []) { Overwrite = true, IsRestore = !intoItsOwnCluster };
+        var options = new ImportOptions("a test", LeftOut: [])
+        {
+            Overwrite = true,
+            IsRestore = !intoItsOwnCluster,
+            AcceptLoss = true,
+        };
         Assert.Equal(0, (await ImportAsync(target, file, options)).Problems);
 
         var restored = Open(target);
@@ -80,7 +85,8 @@ public sealed class ExportedLogTests
         var first = lines.First(static line => line.Bytes is > 1000 and < 2000 && line.IsOfPart);
         var (file, target) = (await WriteAsync(lines.Where(line => line != first)), NewCluster());
 
-        var summary = await ImportAsync(target, file, new("a test", LeftOut: []) { IsRestore = true });
+        var summary = await ImportAsync(
+            target, file, new("a test", LeftOut: []) { IsRestore = true, AcceptLoss = true });
 
         Assert.Equal(1, summary.Counts[ImportResult.Unreadable]);
         await Assert.ThrowsAsync<LogDamagedException>(() => TextsAsync(Open(target), from: 10));

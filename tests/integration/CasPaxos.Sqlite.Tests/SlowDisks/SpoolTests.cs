@@ -99,7 +99,7 @@ public sealed class SpoolTests
     [Fact]
     public void A_damaged_block_gives_no_rows()
     {
-        var stream = Registers.Maintenance.ScratchFile.Create();
+        var stream = Registers.Maintenance.ScratchFile.CreateBeside(Path.Combine(Path.GetTempPath(), "store"));
         using var file = new SpoolFile(stream, new SpoolPlan(All, [new("a")], BucketBytesMax: 1 << 20));
         file.Add(new("a"), id: 1, new AcceptorRow(B(2), B(1), Bytes("first")));
         file.Add(new("b"), id: 2, new AcceptorRow(B(2), B(1), Bytes("second")));

@@ -51,7 +51,7 @@ internal sealed class Restorer(Cluster cluster, ChosenRecords chosen, byte[] fil
     /// <returns>Why it has failed; null if the restore has finished.</returns>
     private async Task<string?> RestoreAsync(RegisterClient registers)
     {
-        var options = new ImportOptions("an operator", LeftOut: []) { IsRestore = true };
+        var options = new ImportOptions("an operator", LeftOut: []) { IsRestore = true, AcceptLoss = true };
         using var stream = new MemoryStream(file);
         try
         {
