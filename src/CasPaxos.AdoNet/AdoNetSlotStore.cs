@@ -115,6 +115,9 @@ internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetL
         };
     }
 
+    /// <summary>Prepares to read the membership, as a client does.</summary>
+    public AdoNetMembershipReader OpenForClient() => new(database, limits, new SlotFacts(slot, Place));
+
     /// <summary>Opens the tables for a salvage, whether or not the replica may serve.</summary>
     /// <exception cref="ClusterException">The database cannot be read, or holds no replica.</exception>
     public Task<Registers.Maintenance.ISurvivingStore> OpenSurvivorAsync(CancellationToken cancellationToken) =>

@@ -30,6 +30,10 @@ internal sealed class SqlTables(SqlConnectionUse sql, SqlDialect dialect) : IRep
             dialect.Read(keys.Count, withValues),
             keys.Select((key, i) => Named('k', i, dialect.ToStored(key.ToUtf8()))))).Read;
 
+    /// <summary>Reads a register of the membership through the view of <c>client.sql</c>.</summary>
+    public async Task<TableRows> ReadMembershipAsync(RegisterKey key) =>
+        Require(await SelectAsync(dialect.ReadMembership, [Named('k', 0, dialect.ToStored(key.ToUtf8()))])).Read;
+
     /// <summary>Reads the head; null if the tables are empty.</summary>
     public async Task<Head?> FindHeadAsync() => (await SelectAsync(dialect.Read(keys: 0), []))?.Read.Head;
 

@@ -17,15 +17,14 @@ internal sealed class CasPaxosGatewayList(
         gateways.Value.GatewayListRefreshPeriod, ZoneGateways.For(options.Value.Zone, services, logger), logger),
     IDisposable
 {
-    private readonly RegisterHost _host = new(options.Value.ToHostOptions("gateways"), services, logger);
+    private readonly MembershipReader _reader = new(options.Value, new MembershipKeys(cluster.Value).Table, services);
     private readonly RegisterKey _table = new MembershipKeys(cluster.Value).Table;
 
     public override Task InitializeGatewayListProviderAsync(CancellationToken cancellationToken = default) =>
-        _host.OpenAsync(cancellationToken);
+        _reader.ReadAsync(options.Value.StartTimeout, cancellationToken);
 
-    public void Dispose() => _host.Dispose();
+    public void Dispose() => _reader.Dispose();
 
     protected override async Task<IReadOnlyList<(Uri Uri, int Zone)>> FindAsync(CancellationToken cancellationToken) =>
-        MembershipRecord.Decode(
-            _table, await _host.Registers.ReadAsync(_table, options.Value.TimeLimit, cancellationToken)).Gateways;
+        MembershipRecord.Decode(_table, await _reader.ReadAsync(options.Value.Timeout, cancellationToken)).Gateways;
 }

@@ -147,6 +147,9 @@ internal sealed class PostgresSlotStore : IRefillableStore, IChangeLogStore
         return DatabaseTls.IsLacking(builder.ConnectionStringBuilder.ConnectionString);
     }
 
+    /// <summary>Prepares to read the membership, as a client does.</summary>
+    public PostgresMembershipReader OpenForClient() => new(_database, _options, new SlotFacts(_slot, _place));
+
     private async Task<SlotFacts> ProbeAsync(NpgsqlConnection connection, SlotFacts facts, CancellationToken deadline)
     {
         var server = await ServerFacts.ReadAsync(connection, deadline);

@@ -17,7 +17,8 @@ internal static class SqlScripts
         Read("configuration.sql"),
         Read("probe.sql"),
         Read("role.sql"),
-        Read("openings.sql"));
+        Read("openings.sql"),
+        Read("client.sql"));
 
     /// <summary>The script <c>sql/change-log/postgres.sql</c>.</summary>
     public static string ChangeLog() => Read("change-log.sql");

@@ -68,6 +68,11 @@ internal abstract class SqlDialect
     public virtual string Recall =>
         "SELECT CAST(opening AS BINARY(17)), mark FROM caspaxos_mark WHERE incarnation = @incarnation";
 
+    /// <summary>Like <see cref="Read"/> of one key, but through the view for clients.</summary>
+    public virtual string ReadMembership =>
+        "SELECT generation, mark, state, register_key, stamp, ballots, record FROM caspaxos_membership " +
+        "WHERE register_key IN (@none, @k0)";
+
     /// <summary>
     /// Begins each command. It fails unless the server has this signature, and then the rest of the command does not
     /// run. It selects the server's present <see cref="ServerSignature.Run"/>.

@@ -99,6 +99,8 @@ internal sealed class SqlServerDialect : SqlDialect
 
     public override string Flush => MergeMark("@none", "@none", "1", "THEN UPDATE SET mark = m.mark + 1");
 
+    public override string ReadMembership => $"SET TRANSACTION ISOLATION LEVEL SNAPSHOT; {base.ReadMembership};";
+
     public override string Rollback => "IF @@TRANCOUNT > 0 ROLLBACK;";
 
     public override string TableNames => "SELECT name FROM sys.tables WHERE schema_id = SCHEMA_ID()";

@@ -60,8 +60,8 @@ public static class CasPaxosClusteringExtensions
     /// <param name="builder">The client.</param>
     /// <param name="configure">Sets options, at least the databases.</param>
     /// <remarks>
-    /// While no quorum answers, a connected client keeps the gateways that it knows. The start of a client fails for
-    /// the same reasons as that of a silo.
+    /// The client only reads, so its login needs no right to write. While no quorum answers, a connected client keeps
+    /// the gateways that it knows, and a new one does not start.
     /// </remarks>
     public static IClientBuilder UseCasPaxosClustering(
         this IClientBuilder builder, Action<CasPaxosClusteringOptions> configure) =>

@@ -17,7 +17,10 @@ public sealed class SqlServerTests
     private static readonly string[] Healthy =
         ["db0", "app", "fork", "2027-01-01", "DISABLED", "ON", "READ_WRITE", "11", "1", "2", "3", "-7"];
 
-    public static TheoryData<string> Statements => [Dialect.Schema, .. Commands];
+    private static readonly string Client = File.ReadAllText(Checkout.PathOf("sql/sqlserver/client.sql"));
+
+    public static TheoryData<string> Statements =>
+        [Dialect.Schema, .. Commands, Dialect.ReadMembership, Client, Client.Split("EXEC ('")[1].Split("');")[0]];
 
     public static string[] Commands =>
     [
