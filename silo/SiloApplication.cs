@@ -177,19 +177,19 @@ internal static class SiloApplication
             silo.Configure<EndpointOptions>(endpoints =>
             {
                 endpoints.SiloListeningEndpoint = new IPEndPoint(ListenCheck.AnyAddress, options.SiloPort);
-                endpoints.GatewayListeningEndpoint = new IPEndPoint(ListenCheck.AnyAddress, options.GatewayPort);
+                endpoints.GatewayListeningEndpoint =
+                    options.GatewayPort == 0 ? null : new IPEndPoint(ListenCheck.AnyAddress, options.GatewayPort);
             });
         }
 
         tls?.Protect(silo);
 
-        silo.Services.Configure<ConnectionGuardOptions>(static guard => guard.OnlyRegisters = true);
-        silo.AddCasPaxos(configuration.GetSection(SiloSettings.RegistersSection));
-        if (tls is not null)
+        silo.Services.Configure<ConnectionGuardOptions>(guard =>
         {
-            // Certificates protect the port.
-            silo.Configure<CasPaxosOptions>(registers => registers.AllowOpenSiloPort = true);
-        }
+            guard.OnlyRegisters = true;
+            guard.HasSiloCertificates = tls is not null;
+        });
+        silo.AddCasPaxos(configuration.GetSection(SiloSettings.RegistersSection));
     }
 
     private static void AddClustering(

@@ -10,6 +10,7 @@ internal sealed class ShopOperator(MachineRoom room, string shop)
 {
     private const string DataDirectory = $"{MachineRoom.Disk}/shop";
     private const string Section = "CasPaxos:Cluster:";
+    private const string TrustedNetwork = "CasPaxos:AllowOpenSiloPort"; // Only the demo reaches its machines.
     private const string Cli = "caspaxos-cli.dll";
     private const int AttemptsMax = 5;
 
@@ -48,6 +49,7 @@ internal sealed class ShopOperator(MachineRoom room, string shop)
         {
             settings[$"{Section}PlaceGrainsInCallerZone"] = "true";
             settings[$"{Section}ClusterSecrets:0"] = _clusterSecret;
+            settings[TrustedNetwork] = "true";
             settings["Orleans:Endpoints:AdvertisedIPAddress"] = $"{room.AddressOf(machine)}";
             settings["Orleans:Endpoints:SiloPort"] = $"{11110 + place}";
             settings["Orleans:Endpoints:GatewayPort"] = $"{30000 + place}";
@@ -128,6 +130,7 @@ internal sealed class ShopOperator(MachineRoom room, string shop)
         settings[$"{Section}DataDirectory"] = DataDirectory;
         settings[$"{Section}ClusterSecrets:0"] = _clusterSecret;
         settings[$"{Section}CanBeSpare"] = "true";
+        settings[TrustedNetwork] = "true";
         if (ReplaceAfter is not null)
         {
             settings[$"{Section}ReplaceAfter"] = ReplaceAfter;

@@ -1,4 +1,5 @@
 using CasPaxos.Grpc;
+using CasPaxos.Orleans.Connections;
 using CasPaxos.Orleans.Overviews;
 using CasPaxos.Orleans.Validation;
 using Microsoft.Extensions.DependencyInjection;
@@ -6,9 +7,15 @@ using Microsoft.Extensions.Options;
 
 namespace CasPaxos.Orleans;
 
-/// <summary>Adds the settings of a node to what the production check sees of its silo.</summary>
+/// <summary>Adds the settings of a node to what the checks of the start and of production see of its silo.</summary>
 internal static class NodeSetup
 {
+    public static SiloPort DescribePort(IServiceProvider services)
+    {
+        var node = services.GetRequiredService<IOptions<CasPaxosClusterOptions>>().Value;
+        return new("the node", node.Node is null ? null : SiloPort.IfOpen(node.EndPoint), () => node.Tls is not null);
+    }
+
     public static SetupPart Describe(IServiceProvider services)
     {
         var node = services.GetRequiredService<IOptions<CasPaxosClusterOptions>>().Value;

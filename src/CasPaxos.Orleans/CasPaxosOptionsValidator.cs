@@ -1,11 +1,9 @@
-using System.Net;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Backups;
 using CasPaxos.Orleans.Connections;
 using CasPaxos.Orleans.Direct;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
-using Orleans.Configuration;
 using Orleans.Storage;
 
 namespace CasPaxos.Orleans;
@@ -46,12 +44,14 @@ internal sealed class CasPaxosOptionsValidator(IServiceProvider services) : IVal
 
         AccessRules.Check(options.Access, nameof(options.Access), errors);
         ConnectionGuardOptions.Check(options.ClusterSecrets, nameof(options.ClusterSecrets), errors);
-        if (options is { ClusterSecrets.Count: 0, AllowOpenSiloPort: false } && FindOpenAddress() is { } address)
+        if (options is { ClusterSecrets.Count: 0, AllowOpenSiloPort: false }
+            && SiloPort.ForSilos(services).OpenAddress is { } address
+            && services.GetService<IOptions<ConnectionGuardOptions>>()?.Value.HasSiloCertificates != true)
         {
             errors.AddError(
                 $"is missing, and other machines can reach the silo at {address}. Any of them could act as a silo " +
                 "and change every register. Give every silo the same secret ('openssl rand -hex 32' creates one). " +
-                $"Set {nameof(options.AllowOpenSiloPort)} instead if mutual TLS or the network protects the port.",
+                $"Set {nameof(options.AllowOpenSiloPort)} instead if you trust everybody who can reach this silo.",
                 nameof(options.ClusterSecrets));
         }
 
@@ -75,15 +75,6 @@ internal sealed class CasPaxosOptionsValidator(IServiceProvider services) : IVal
 
         BackupSettings.Check(options, errors);
         return errors.Build();
-    }
-
-    /// <summary>Returns the address of the silo port if other machines can reach it; otherwise null.</summary>
-    private IPEndPoint? FindOpenAddress()
-    {
-        var endpoints = services.GetService<IOptions<EndpointOptions>>()?.Value ?? new EndpointOptions();
-        var listens = endpoints.SiloListeningEndpoint
-            ?? new IPEndPoint(endpoints.AdvertisedIPAddress ?? IPAddress.Loopback, endpoints.SiloPort);
-        return IPAddress.IsLoopback(listens.Address) ? null : listens;
     }
 
     private void Check(CasPaxosSlotOptions slot, int number, ValidateOptionsResultBuilder errors)

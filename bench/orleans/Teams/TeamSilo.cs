@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using System.Globalization;
 using System.Net;
+using CasPaxos.Orleans;
 using CasPaxos.Orleans.Testing;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -38,6 +39,7 @@ internal static class TeamSilo
                     options.AllowSharedServer = options.AllowAnyFileSystem = options.CanBeSpare = true;
                     options.PlaceGrainsNearState = bool.Parse(arguments[1]);
                 })
+                .AddCasPaxos(static (CasPaxosOptions registers) => registers.AllowOpenSiloPort = true)
                 .AddCasPaxosGrainStorageAsDefault())
             .Build();
         await host.StartAsync();

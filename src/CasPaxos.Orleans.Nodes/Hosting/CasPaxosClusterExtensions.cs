@@ -129,7 +129,7 @@ public static class CasPaxosClusterExtensions
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             provider => provider.GetRequiredService<SiloNode>());
         services.AddSingleton(ClusterSections.KeepToNodes);
-        services.AddSingleton(NodeSetup.Describe);
+        services.AddSingleton(NodeSetup.Describe).AddSingleton(NodeSetup.DescribePort);
         return builder.AddCasPaxos(options => options.PostConfigure<IOptions<CasPaxosClusterOptions>>(
             (registers, cluster) => cluster.Value.ApplyTo(registers, guardsSilos: OwnsMembership(services))));
     }

@@ -141,13 +141,8 @@ internal sealed class StreamCallFilter(IServiceProvider services, StartAnnouncem
 
     private Caller Identify(IIncomingGrainCallContext context)
     {
-        var connection = context.SourceId is { } client
-            ? services.GetRequiredService<IClientConnections>().Find(client)
-            : null;
-        var caller = services.GetRequiredService<AccessControl>().Identify(
-            CallerToken.Take(),
-            connection?.Certificate,
-            connection?.Remote ?? (object?)context.SourceId ?? "a client without an id");
+        var caller = services.GetRequiredService<AccessControl>().IdentifyClient(
+            CallerToken.Take(), context.SourceId, services.GetRequiredService<IClientConnections>());
         return caller.Problem is { } problem ? throw new UnauthorizedAccessException(problem) : caller;
     }
 }

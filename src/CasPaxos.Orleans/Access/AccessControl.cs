@@ -1,4 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
+using CasPaxos.Orleans.Connections;
 using CasPaxos.Orleans.Validation;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -8,8 +9,8 @@ namespace CasPaxos.Orleans.Access;
 
 /// <summary>
 /// Identifies callers from outside the cluster by the rules in <c>CasPaxos:Access</c>. Changes of these rules in the
-/// configuration take effect at once. If the new rules are invalid, or if all rules are removed, the old ones stay in
-/// force.
+/// configuration take effect at once. If the new rules are invalid, the old ones stay in force. If all rules are
+/// removed, nobody is admitted.
 /// </summary>
 internal sealed partial class AccessControl : IDisposable
 {
@@ -17,18 +18,23 @@ internal sealed partial class AccessControl : IDisposable
     private readonly ILogger _logger;
     private readonly FailureThrottle _throttle;
     private readonly IDisposable[] _changes;
+    private readonly bool _trustsClients;
     private volatile AccessRules _rules;
+    private volatile bool _isOpen;
 
     public AccessControl(
         IOptions<CasPaxosOptions> options,
         IOptionsFactory<CasPaxosOptions> changed,
         IEnumerable<IOptionsChangeTokenSource<CasPaxosOptions>> sources,
+        IServiceProvider services,
         AuditLog audit,
         ILogger<AccessControl> logger,
         TimeProvider? time = null)
     {
         (_audit, _logger, _throttle) = (audit, logger, new FailureThrottle(time ?? TimeProvider.System));
         _rules = new AccessRules(options.Value.Access);
+        _isOpen = options.Value.Access.Count == 0;
+        _trustsClients = options.Value.AllowOpenSiloPort || SiloPort.ForSilos(services).OpenAddress is null;
         _changes =
         [
             .. sources.DistinctBy(source => source.GetChangeToken()) // Sections of one configuration change together.
@@ -36,8 +42,8 @@ internal sealed partial class AccessControl : IDisposable
         ];
     }
 
-    /// <summary>True if there are no rules. Everybody who reaches the silo may then use the registers.</summary>
-    public bool IsOpen => _rules.IsOpen;
+    /// <summary>True if the silo has had no rules since its start. Callers then need no credentials.</summary>
+    public bool IsOpen => _isOpen;
 
     /// <summary>The rules that are in force.</summary>
     public AccessRules Rules => _rules;
@@ -53,12 +59,12 @@ internal sealed partial class AccessControl : IDisposable
     /// </param>
     public Caller Identify(string? token, X509Certificate2? certificate, object remote, bool count = true)
     {
-        var rules = _rules;
-        if (rules.IsOpen)
+        if (_isOpen)
         {
             return Caller.Anybody(remote);
         }
 
+        var rules = _rules;
         var (name, grants) = token is not null ? rules.Find(token)
             : certificate is not null ? rules.Find(certificate)
             : (null, []);
@@ -85,6 +91,24 @@ internal sealed partial class AccessControl : IDisposable
             null, remote, [], $"{problem} This silo serves only callers that a rule in CasPaxos:Access names.");
     }
 
+    /// <summary>Identifies an Orleans client.</summary>
+    /// <param name="token">The client's token; null for none.</param>
+    /// <param name="client">The sender of its call.</param>
+    /// <param name="connections">The clients of this silo's gateway.</param>
+    public Caller IdentifyClient(string? token, GrainId? client, IClientConnections connections)
+    {
+        var connection = client is { } id ? connections.Find(id) : null;
+        var remote = connection?.Remote ?? (object?)client ?? "a client without an id";
+        if (_isOpen && !_trustsClients)
+        {
+            // This silo has started without a rule because its own gateway is closed. Another silo's may be open.
+            const string NoRule = "Other machines can reach this silo, so clients need a rule in CasPaxos:Access.";
+            return new Caller(null, remote, [], NoRule);
+        }
+
+        return Identify(token, connection?.Certificate, remote);
+    }
+
     public void Dispose() => Array.ForEach(_changes, change => change.Dispose());
 
     private void Replace(IOptionsFactory<CasPaxosOptions> options)
@@ -109,14 +133,10 @@ internal sealed partial class AccessControl : IDisposable
         {
             LogWrong(result.FailureMessage);
         }
-        else if (changed.Count == 0 && !_rules.IsOpen)
-        {
-            // The file may be incomplete while it is written, and without rules every register would be open.
-            LogWrong("All rules were removed. Restart the silo if everybody may use the registers.");
-        }
-        else if (changed.Count > 0)
+        else if (changed.Count > 0 || !_isOpen)
         {
             _rules = new AccessRules(changed);
+            _isOpen = false;
             LogChanged(changed.Count);
         }
     }

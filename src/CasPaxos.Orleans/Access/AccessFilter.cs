@@ -83,12 +83,8 @@ internal sealed partial class AccessFilter(
         return mayCall;
     }
 
-    private Caller Identify(IIncomingGrainCallContext context, string? token)
-    {
-        var connection = context.SourceId is { } client ? connections.Find(client) : null;
-        var remote = connection?.Remote ?? (object?)context.SourceId ?? "a client without an id";
-        return access.Identify(token, connection?.Certificate, remote);
-    }
+    private Caller Identify(IIncomingGrainCallContext context, string? token) =>
+        access.IdentifyClient(token, context.SourceId, connections);
 
     private static async Task InvokeAsync(IIncomingGrainCallContext context, Caller caller)
     {

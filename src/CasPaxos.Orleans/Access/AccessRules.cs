@@ -18,9 +18,6 @@ internal sealed class AccessRules
 
     public AccessRules(IEnumerable<CasPaxosAccessRule> rules) => _entries = [.. rules.Select(Entry.Of)];
 
-    /// <summary>True if there are no rules. Everybody who reaches the silo may then use the registers.</summary>
-    public bool IsOpen => _entries.Length == 0;
-
     /// <summary>Returns a text for each rule. Equal rules have the same one, however they are written.</summary>
     public IEnumerable<string> Describe() => _entries.Select(static one => $"{one.Name} {one.Secret} {one.Grant}");
 

@@ -14,6 +14,9 @@ internal sealed class ConnectionGuardOptions
     /// <summary>See <see cref="CasPaxosOptions.ClusterSecrets"/>.</summary>
     public IList<string> ClusterSecrets { get; set; } = [];
 
+    /// <summary>True if the port for silos admits only the certificates of silos, and so needs no secret.</summary>
+    public bool HasSiloCertificates { get; set; }
+
     /// <summary>
     /// True if clients may call registers and nothing else: no management grains, no system targets, and no grains of
     /// the application or of other libraries. They may then send only calls, and no types of their own. Default false.

@@ -83,6 +83,7 @@ public static class CasPaxosSiloBuilderExtensions
         services.AddSingleton<ClientRequests>();
         services.AddSingleton<AuditLog>();
         services.AddSingleton<AccessControl>();
+        services.AddTransient<IConfigurationValidator, PortCheck>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, BackgroundVerifier>();
         services.AddSingleton(SiloAdmin.Create).AddSingleton<IGrainForgetter, GrainForgetter>();
         services.AddSingleton<SiloCluster>();

@@ -179,6 +179,7 @@ internal sealed class NodeCluster : IAsyncDisposable
             ["SiloAddress"] = $"{AddressOf(number)}",
             ["SiloPort"] = (port ?? FreePorts.Next()).ToString(CultureInfo.InvariantCulture),
             ["GatewayPort"] = _gateways[number].ToString(CultureInfo.InvariantCulture),
+            ["CasPaxos__AllowOpenSiloPort"] = $"{_network is not null}",
             [$"{section}ClusterSecrets__0"] = ClusterSecret,
             [$"{section}ClientSecrets__0"] = ClientSecret,
             [$"{section}AllowAnyFileSystem"] = "true",

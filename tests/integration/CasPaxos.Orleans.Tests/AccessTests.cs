@@ -282,15 +282,12 @@ public sealed class AccessTests(GuardedCluster service) : IClassFixture<GuardedC
     }
 
     [SkippableFact]
-    public async Task Rules_that_vanish_or_are_wrong_leave_those_that_were()
+    public async Task Rules_that_are_wrong_leave_those_that_were()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
         var access = service.OneSilo.GetRequiredService<AccessControl>();
         try
         {
-            service.Rules.Replace([]);
-            Assert.False(access.IsOpen);
-
             Record.Exception(() => service.Rules.Replace([new("Access:0:Rights", "Reed")])); // Others read it too.
             Assert.Contains(service.Log, entry => entry.Id == 7011
                 && entry.Text.Contains("Reed", StringComparison.Ordinal));
@@ -304,6 +301,26 @@ public sealed class AccessTests(GuardedCluster service) : IClassFixture<GuardedC
         {
             service.Rules.Replace(GuardedCluster.AllRules);
         }
+    }
+
+    [SkippableFact]
+    public async Task Removing_the_last_rule_admits_nobody()
+    {
+        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        var (reader, key) = (service.ClientOf(GuardedCluster.TokenOf("reader")), new RegisterKey("shop/a"));
+        try
+        {
+            service.Rules.Replace([]);
+
+            await Assert.ThrowsAsync<UnauthorizedAccessException>(() => reader.GetAsync(key));
+            await Assert.ThrowsAsync<UnauthorizedAccessException>(() => service.ClientOf(null).GetAsync(key));
+        }
+        finally
+        {
+            service.Rules.Replace(GuardedCluster.AllRules);
+        }
+
+        Assert.IsType<Outcome.Applied>(await reader.GetAsync(key));
     }
 
     private static OperationMessage Put() => OperationMessage.From(

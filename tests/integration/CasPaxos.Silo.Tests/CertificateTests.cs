@@ -86,6 +86,7 @@ public sealed class CertificateTests : IAsyncLifetime, IDisposable
         settings["Silo:HttpUrl"] = $"http://localhost:{FreePorts.Next()}";
         settings["Silo:AdvertisedIPAddress"] = advertised;
         settings["Silo:ListenOnAnyAddress"] = "true";
+        settings["CasPaxos:AllowOpenSiloPort"] = "true";
         settings["DOTNET_SYSTEM_NET_DISABLEIPV6"] = hasIPv6 ? "0" : "1";
         var silo = Start(settings);
         var init = Start(settings, "init");

@@ -54,6 +54,7 @@ public sealed class SiloNetwork : IAsyncDisposable, ILeftover
     {
         ["Silo:AdvertisedIPAddress"] = $"{AddressOf(silo)}",
         ["Silo:AllowOpenHttp"] = "true",
+        ["CasPaxos:AllowOpenSiloPort"] = "true",
         ["Silo:HttpUrl"] = $"http://{AddressOf(silo)}:8080",
     };
 

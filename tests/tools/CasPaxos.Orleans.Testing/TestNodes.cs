@@ -29,6 +29,11 @@ public static class TestNodes
             settings[$"{Section}:Nodes:{each}"] = nodes[each].GetLeftPart(UriPartial.Authority);
         }
 
+        if (nodes.Any(static address => !address.IsLoopback))
+        {
+            settings["CasPaxos:AllowOpenSiloPort"] = "true"; // They are in network namespaces of the test.
+        }
+
         if (node is { } own)
         {
             settings[$"{Section}:Node"] = settings[$"{Section}:Nodes:{own}"];

@@ -110,6 +110,7 @@ internal sealed class Cluster(Backing backing, Machines machines, string logs) :
         (settings["Silo"], settings["IsWorker"]) = ($"{place}", $"{place == Worker}");
         (settings["Address"], settings["SiloPort"]) = ($"{AddressOf(place)}", $"{_siloPorts[place]}");
         settings["HttpUrl"] = url.OriginalString;
+        settings["CasPaxos__AllowOpenSiloPort"] = $"{_network is not null}";
         if (backing != Backing.Control && place == 0)
         {
             settings["InitFile"] = _folder.PathOf("initialised");

@@ -204,6 +204,7 @@ internal sealed class EventCluster(SiloNetwork? network, Dictionary<string, stri
         var settings = new Dictionary<string, string>(application.Concat(ofNodes).Concat(ofDisk))
         {
             ["Silo:AdvertisedIPAddress"] = machine.HttpUrl.Host,
+            ["CasPaxos:AllowOpenSiloPort"] = $"{network is not null}",
             ["Silo:SiloPort"] = $"{machine.SiloPort}",
             ["Silo:HttpUrl"] = machine.HttpUrl.GetLeftPart(UriPartial.Authority),
             ["Silo:IsCrowded"] = $"{IsCrowded}",
