@@ -1,6 +1,8 @@
+using CasPaxos.Orleans.Health;
 using CasPaxos.Partitions;
 using CasPaxos.Records;
 using CasPaxos.Registers.Slots;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace CasPaxos.Orleans.Direct;
 
@@ -11,7 +13,7 @@ namespace CasPaxos.Orleans.Direct;
 /// </summary>
 #pragma warning disable CA2213 // The semaphore has no handle, and late callers still use it.
 internal sealed class MembershipReader(DirectRegisterOptions options, RegisterKey key, IServiceProvider services)
-    : IDisposable
+    : IHealthSource, IDisposable
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan StragglersMax = TimeSpan.FromSeconds(1);
@@ -23,7 +25,11 @@ internal sealed class MembershipReader(DirectRegisterOptions options, RegisterKe
     private readonly List<ReadOnlyReplica> _replicas = [];
     private IReadOnlyList<ISlotStore> _given = [];
     private Guid? _clusterId = options.ClusterId;
+    private volatile Members? _members;
+    private HealthSources? _health;
     private bool _isDisposed;
+
+    public string Name => "gateways";
 
     /// <summary>Reads the table. Retries as long as waiting may help.</summary>
     /// <exception cref="RegisterGrainUnavailableException">No quorum has answered in that time.</exception>
@@ -54,8 +60,27 @@ internal sealed class MembershipReader(DirectRegisterOptions options, RegisterKe
         }
     }
 
+    public async Task<RegisterHealth> AskAsync(CancellationToken cancellationToken)
+    {
+        if (_members is not var (configuration, replicas))
+        {
+            return new(HasQuorum: false, [], "The databases have not answered yet.");
+        }
+
+        var status = await SlotLooks.AskAsync(configuration, slot => SlotLooks.WithinAsync(
+            slot, stop => StatusAsync(slot, stop), HealthLooks.SlotPatience, cancellationToken));
+        return ServiceHealth.Of(status, configuration);
+
+        async Task<SlotStatusInfo> StatusAsync(int slot, CancellationToken stop) => SlotStatusInfo.Of(
+            slot,
+            replicas[slot] is { } replica
+                ? await replica.StatusAsync(configuration, slot, stop)
+                : new SlotStatus("It cannot be reached from this process."));
+    }
+
     public void Dispose()
     {
+        _health?.Remove(this);
         lock (_replicas)
         {
             _isDisposed = true;
@@ -69,6 +94,8 @@ internal sealed class MembershipReader(DirectRegisterOptions options, RegisterKe
         {
             _given = options.FindStores(services);
             _given.ToList().ForEach(store => Add(store));
+            _health = services.GetService<HealthSources>();
+            _health?.Add(this);
         }
 
         // It is not disposed, because the replicas keep their connections for the next read.
@@ -85,6 +112,9 @@ internal sealed class MembershipReader(DirectRegisterOptions options, RegisterKe
 
         ClusterDecisions.CheckQuorum(configuration, members);
         _clusterId = configuration.ClusterId;
+        _members = new(configuration, members.Keys.ToDictionary(
+            static slot => slot,
+            slot => (ReadOnlyReplica?)stores.Find(configuration, configuration.Members[slot], slot)));
         ForgetFormerMembers(configuration);
         var owners = configuration.For(key).All;
         var newest = _replicas.Select(static replica => replica.Last).OfType<ReplicaRow>()
@@ -133,4 +163,8 @@ internal sealed class MembershipReader(DirectRegisterOptions options, RegisterKe
             }
         }
     }
+
+    /// <param name="Configuration">The newest one that a quorum has shown.</param>
+    /// <param name="Replicas">Its members by slot; null for one that cannot be reached from here.</param>
+    private sealed record Members(Configuration Configuration, Dictionary<int, ReadOnlyReplica?> Replicas);
 }

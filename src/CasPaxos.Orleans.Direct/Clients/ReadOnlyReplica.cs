@@ -54,6 +54,13 @@ internal sealed class ReadOnlyReplica : ISlotStore, IDisposable
         return facts;
     }
 
+    /// <summary>Asks whether the database answers as a certain member. This leaves <see cref="Last"/> alone.</summary>
+    public async Task<SlotStatus> StatusAsync(Configuration configuration, int slot, CancellationToken stop)
+    {
+        var (facts, _) = await _readAsync(_key, stop);
+        return new(facts.In(slot).FindProblem(configuration.ClusterId, configuration.Incarnations[slot]));
+    }
+
     public Task CreateAsync(StoredIdentity identity, CancellationToken cancellationToken) => throw ReadsOnly();
 
     public Task CompleteAsync(Configuration configuration, CancellationToken cancellationToken) => throw ReadsOnly();
