@@ -1,4 +1,4 @@
-# scripts/manifests.sh has generated this from the Helm chart (1a3fa5b9c02be82f). README.md has the steps.
+# scripts/manifests.sh has generated this from the Helm chart (bef7be684f571ad5). README.md has the steps.
 apiVersion: v1
 kind: Service
 metadata:
@@ -98,6 +98,7 @@ spec:
             - {name: Silo__AdvertisedIPAddress, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
             - {name: Silo__HttpUrl, value: "http://*:8080"}
             - {name: Silo__AllowOpenHttp, value: "true"} # Tokens cross the network of the pods unencrypted.
+            - {name: CasPaxos__AllowOpenSiloPort, value: "true"} # Values cross the network of the pods unencrypted.
             - {name: CasPaxos__Cluster__Nodes__0, value: "http://caspaxos-0.caspaxos-nodes:7070"}
             - {name: CasPaxos__Cluster__Nodes__1, value: "http://caspaxos-1.caspaxos-nodes:7070"}
             - {name: CasPaxos__Cluster__Nodes__2, value: "http://caspaxos-2.caspaxos-nodes:7070"}
