@@ -94,6 +94,14 @@ internal sealed class Migrator(CommandContext context, IReadOnlyList<MigratedDat
             {
                 await database.ExecuteAsync("CREATE ROLE caspaxos_eraser NOLOGIN", Stop);
             }
+
+            // The cluster works without this role, so a login that may not create it leaves it out.
+            const string mayAdd = "SELECT to_regrole('caspaxos_client') IS NULL AND (rolsuper OR rolcreaterole) " +
+                "FROM pg_roles WHERE rolname = current_user";
+            if (await database.IsAsync(mayAdd, Stop))
+            {
+                await database.ExecuteAsync("CREATE ROLE caspaxos_client NOLOGIN", Stop);
+            }
         }
 
         foreach (var database in old)
