@@ -6,7 +6,6 @@ using CasPaxos.Orleans.Direct;
 using CasPaxos.Records;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Testing;
-using CasPaxos.Testing.Acceptors;
 using CasPaxos.Testing.Databases;
 using Microsoft.Extensions.DependencyInjection;
 using static CasPaxos.Testing.Acceptors.AcceptorCalls;
