@@ -159,8 +159,9 @@ public sealed class CasPaxosOptions
 
     /// <summary>
     /// Rules for callers from outside the cluster, by Orleans or HTTP: who may use the service, and for what; the same
-    /// on every silo. Default none: everybody who reaches a silo can read and change all registers that are not
-    /// reserved. Changes of the rules in the configuration take effect without a restart.
+    /// on every silo. Default none: every caller can read and change all registers that are not reserved, so a
+    /// gateway that other machines can reach needs a rule or <see cref="AllowOpenSiloPort"/>. Changes of the rules in
+    /// the configuration take effect without a restart. Removing the last rule shuts every caller out.
     /// </summary>
     public IList<CasPaxosAccessRule> Access { get; } = [];
 
@@ -175,9 +176,9 @@ public sealed class CasPaxosOptions
     public IList<string> ClusterSecrets { get; } = [];
 
     /// <summary>
-    /// True allows a silo that other machines can reach to start without <see cref="ClusterSecrets"/>. Use it only if
-    /// mutual TLS or the network keeps everybody except silos away from the silo port. Everybody who reaches that port
-    /// can change every register. Default false.
+    /// True declares the network trusted. A silo that other machines can reach then starts without TLS, without rules
+    /// in <see cref="Access"/> and without <see cref="ClusterSecrets"/>. Rules and secrets that are set still apply.
+    /// Without them, everybody who reaches the silo can change its registers. Default false.
     /// </summary>
     public bool AllowOpenSiloPort { get; set; }
 

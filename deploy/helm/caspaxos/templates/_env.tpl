@@ -20,6 +20,8 @@
 - {name: Silo__Tls__CertificateKeyPath, value: /etc/caspaxos/tls/tls.key}
 - {name: Silo__Tls__AuthorityPath, value: /etc/caspaxos/tls/ca.crt}
 - {name: Silo__Tls__SiloName, value: {{ quote .Values.tls.siloName }}}
+{{- else }}
+- {name: CasPaxos__AllowOpenSiloPort, value: "true"} # Values cross the network of the pods unencrypted.
 {{- end }}
 {{- if include "caspaxos.hasDatabases" . }}
 {{- include "caspaxos.databaseEnv" . }}
