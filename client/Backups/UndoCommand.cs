@@ -42,6 +42,12 @@ internal static class UndoCommand
         Description = "Accepts the backup of a cluster from which this one was neither restored nor imported.",
     };
 
+    private static readonly Option<bool> AcceptLoss = new("--accept-loss")
+    {
+        Description = "Accepts transactional states that no running silo can check, and the undo of a type after " +
+            "more erasures than the cluster knows.",
+    };
+
     private static readonly Option<bool> Apply = new("--apply")
     {
         Description = "Carries the changes out. Without it, the command only lists them.",
@@ -59,7 +65,7 @@ internal static class UndoCommand
         "some registers stay as they are. Needs --direct.",
         RunAsync,
         ExportSource.Argument, ExportSource.At, Grain, GrainType, OneKey, GrainOptions.Exact, GrainOptions.Escaped,
-        Apply, Save, OtherCluster, Show, Job.Rate, ExportSource.KeyFile);
+        Apply, Save, OtherCluster, AcceptLoss, Show, Job.Rate, ExportSource.KeyFile);
 
     private static async Task<int> RunAsync(CommandContext context)
     {
@@ -78,6 +84,7 @@ internal static class UndoCommand
         using var undo = new UndoSession(service.Client, target, new Deactivation(service.Client), pace)
         {
             AcceptsOtherCluster = context.Get(OtherCluster),
+            AcceptsLoss = context.Get(AcceptLoss),
             Request = MomentRequest.Of(
                 context.Get(ExportSource.At), "undo", context.Get(Grain), context.Get(GrainType), context.Get(OneKey),
                 GlobalOptions.FindServiceId(context), $"{GrainOptions.ReadNotation(context)}"),
@@ -179,7 +186,8 @@ internal static class UndoCommand
         var key = context.Get(ExportSource.KeyFile) is { } path
             ? $" {ExportSource.KeyFile.Name} {ShellText.Quote(path)}"
             : "";
-        return $"caspaxos undo {ShellText.Quote(saved)} {target} --apply{key}{string.Concat(connection)}";
+        var loss = context.Get(AcceptLoss) ? $" {AcceptLoss.Name}" : "";
+        return $"caspaxos undo {ShellText.Quote(saved)} {target} --apply{loss}{key}{string.Concat(connection)}";
     }
 
     private static int Report(

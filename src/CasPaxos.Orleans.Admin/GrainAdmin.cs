@@ -57,6 +57,7 @@ internal sealed class GrainAdmin(AdminHost host)
         using var undo = new UndoSession(registers, target, new(registers, host.ListSilos), request.ToPace())
         {
             AcceptsOtherCluster = request.AcceptOtherCluster,
+            AcceptsLoss = request.AcceptLoss,
         };
         return await LimitAsync(RunAsync, stop);
 

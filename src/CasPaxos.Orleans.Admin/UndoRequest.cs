@@ -24,6 +24,12 @@ public sealed class UndoRequest : AdminRequest
     /// <summary>True to accept the backup of a cluster from which this one was not restored.</summary>
     public bool AcceptOtherCluster { get; init; }
 
+    /// <summary>
+    /// True to accept transactional states that no running silo can check, and the undo of a type after more erasures
+    /// than the cluster knows.
+    /// </summary>
+    public bool AcceptLoss { get; init; }
+
     internal UndoTarget ToTarget(string serviceId) => (Grain, GrainType, Key) switch
     {
         ({ IsDefault: false } grain, null, null) => new(GrainSelector.Of(grain), serviceId),

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Runtime.CompilerServices;
 using CasPaxos.Orleans.Forgetting;
 using CasPaxos.Orleans.Storage;
@@ -25,6 +26,9 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
     /// <summary>True to accept the backup of a cluster from which this one was not restored.</summary>
     public bool AcceptsOtherCluster { get; init; }
 
+    /// <summary>True to go on although unknown erasures or unchecked transactions may be undone.</summary>
+    public bool AcceptsLoss { get; init; }
+
     /// <summary>Lets a repetition keep to the moment of this run. An exact time needs none.</summary>
     public MomentRequest? Request { get; init; }
 
@@ -50,13 +54,18 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
         _past = await backup.ReadAsync(registers.Configuration.ClusterId, SelectAsync, stop);
         _keys = backup.Keys; // What the backup protects must not lie open beside it.
         var survey = backup.Survey(_past, wants: null, stop);
-        await ProtectErasuresAsync(survey.Header.Moment ?? survey.Header.Began, stop);
+        await ProtectErasuresAsync(survey.Header.Moment ?? survey.Header.Began, applies, stop);
         _steps = new(registers, Plan, _past, survey, async grain => Silos = await deactivation.RunAsync(grain, stop))
         {
             Transactions = _transactions,
             Conflicts = Conflicts,
         };
         await _steps.PlanAsync(applies, stop);
+        if (applies && !AcceptsLoss && _transactions.Unchecked.FirstOrDefault() is { } unknown)
+        {
+            throw AdminException.Refuse($"{unknown} If that is not possible, add --accept-loss.");
+        }
+
         if (Plan.Changes.Count + Plan.Unchanged == 0)
         {
             const string Where = "in the backup or in the cluster";
@@ -138,13 +147,25 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
     public void Dispose() => _past?.Dispose();
 
     /// <summary>Only an undo that names one grain or one key can mean to take an erasure back.</summary>
-    private async Task ProtectErasuresAsync(DateTimeOffset moment, CancellationToken stop)
+    private async Task ProtectErasuresAsync(DateTimeOffset moment, bool applies, CancellationToken stop)
     {
-        if (target.Grains is { IsWholeType: true }
-            && (await ForgottenNames.In(registers).ReadAsync(stop)).Value?.ToTest() is { } wasErased)
+        if (target.Grains is not { IsWholeType: true }
+            || (await ForgottenNames.In(registers).ReadAsync(stop)).Value is not { } forgotten)
         {
-            Plan.StaysErased = owner => wasErased(new(owner.Service, owner.Id.Type, owner.Id.Key), moment);
+            return;
         }
+
+        if (applies && !AcceptsLoss && moment <= forgotten.DroppedBefore)
+        {
+            throw AdminException.Refuse(string.Create(
+                CultureInfo.InvariantCulture,
+                $"More than {ForgottenNames.CountMax:N0} grains were erased since this backup, and the cluster knows " +
+                $"only the last ones. The undo could bring the others back. Use a later backup. Or add " +
+                $"--accept-loss, and then erase the grains of your own list again."));
+        }
+
+        var wasErased = forgotten.ToTest();
+        Plan.StaysErased = owner => wasErased(new(owner.Service, owner.Id.Type, owner.Id.Key), moment);
     }
 
     private ExportFile Create(string? path, ExportHeader header)

@@ -16,6 +16,9 @@ internal sealed class UndoTransactions
 
     public PresentTransactions Present { get; }
 
+    /// <inheritdoc cref="TransactionReader.Unchecked"/>
+    public IEnumerable<string> Unchecked => _reader.Unchecked;
+
     /// <inheritdoc cref="TransactionReader.Warnings"/>
     public IEnumerable<string> Warnings => _reader.Warnings;
 

@@ -2,6 +2,7 @@ using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Forgetting;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
+using CasPaxos.Testing;
 
 namespace CasPaxos.Client.Tests;
 
@@ -40,16 +41,40 @@ public sealed class ErasedGrainsTests
         Assert.Empty((await PrepareAsync(isOwn: true, hoursLater: 1)).Withheld);
     }
 
+    [Fact]
+    public async Task The_undo_of_a_type_is_refused_after_erasures_that_the_cluster_no_longer_knows()
+    {
+        await RememberAsync(new([]) { DroppedBefore = Erasure });
+        using var folder = new TemporaryFolder("caspaxos-erased-");
+        await using (var file = File.Create(folder.PathOf("backup")))
+        {
+            await WriteAsync(file, _registers.Configuration.ClusterId, hoursLater: -1);
+        }
+
+        var target = new UndoTarget(GrainSelector.Of(GrainType.Create("customer")), "shop");
+        using var undo = new UndoSession(_registers, target, new(_registers), new Pace(TimeProvider.System));
+        var backup = new BackupInput(new BackupSource(folder.PathOf("backup")), static _ => { });
+
+        var refusal = await Assert.ThrowsAsync<AdminException>(() => undo.PlanAsync(backup, applies: true, default));
+
+        Assert.Contains("grains were erased since this backup", refusal.Message);
+    }
+
+    private static async Task WriteAsync(Stream file, Guid cluster, int hoursLater)
+    {
+        var header = new ExportHeader(1, ExportKind.Backup, cluster, Erasure.AddHours(hoursLater), "", 0);
+        await new ExportContent(header, [ExportLine.Of(new(Key), new(Guid.NewGuid(), 1), new byte[] { 1, 0, 7 })])
+            .WriteAsync(file, new Pace(TimeProvider.System), default);
+    }
+
     private async Task RememberAsync(ForgottenNames names) =>
         await ForgottenNames.In(_registers).UpdateAsync(_ => names, default);
 
     private async Task<ImportOptions> PrepareAsync(bool isOwn, int hoursLater, bool acceptLoss = false)
     {
         var cluster = isOwn ? _registers.Configuration.ClusterId : Guid.NewGuid();
-        var header = new ExportHeader(1, ExportKind.Backup, cluster, Erasure.AddHours(hoursLater), "", 0);
         using var file = new MemoryStream();
-        await new ExportContent(header, [ExportLine.Of(new(Key), new(Guid.NewGuid(), 1), new byte[] { 1, 0, 7 })])
-            .WriteAsync(file, new Pace(TimeProvider.System), default);
+        await WriteAsync(file, cluster, hoursLater);
         var options = FileImport.NewOptions() with { AcceptLoss = acceptLoss };
         return (await ErasedGrains.PrepareAsync(_registers, file, options, default)).Options;
     }

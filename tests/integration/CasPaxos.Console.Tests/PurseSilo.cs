@@ -91,8 +91,9 @@ public sealed class PurseSilo : IAsyncLifetime, IDisposable
     public async Task<BackupSource> BackUpAsync() => new((await Admin.BackupAsync(
         _scope.PathOf($"{Guid.NewGuid():N}.jsonl"), new BackupRequest { RequireOneMoment = true })).Path);
 
-    public Task<UndoResult> UndoAsync(BackupSource backup, IPurseGrain purse) =>
-        Admin.UndoAsync(backup, new() { Grain = purse.GetGrainId(), SaveTo = _scope.PathOf() });
+    public Task<UndoResult> UndoAsync(BackupSource backup, IPurseGrain purse, bool acceptLoss = false) =>
+        Admin.UndoAsync(
+            backup, new() { Grain = purse.GetGrainId(), SaveTo = _scope.PathOf(), AcceptLoss = acceptLoss });
 
     public Task<UndoResult> UndoTypeAsync(BackupSource backup, IPurseGrain any) =>
         Admin.UndoAsync(backup, new() { GrainType = any.GetGrainId().Type, SaveTo = _scope.PathOf() });

@@ -169,7 +169,7 @@ public sealed class TransactionalStateTests(PurseSilo silo) : IClassFixture<Purs
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task A_state_that_no_running_silo_can_read_is_undone_and_forgotten_with_a_warning()
+    public async Task A_state_that_no_running_silo_can_read_is_undone_only_with_an_accepted_loss()
     {
         // A later build has stored it, and has been rolled back.
         var purse = silo.NewPurse(typeof(OwnPurseGrain));
@@ -180,7 +180,8 @@ public sealed class TransactionalStateTests(PurseSilo silo) : IClassFixture<Purs
         await registers.PutAsync(key, RecordOf(2));
 
         await RefusesAsync("are not checked", ImportAsync(backup, purse));
-        var undone = await silo.UndoAsync(backup, purse);
+        await RefusesAsync("are not checked", silo.UndoAsync(backup, purse));
+        var undone = await silo.UndoAsync(backup, purse, acceptLoss: true);
         var restored = Assert.IsType<Outcome.Applied>(await registers.GetAsync(key));
         var forgotten = await silo.Admin.ForgetAsync(purse.GetGrainId());
 
