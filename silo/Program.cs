@@ -50,8 +50,13 @@ var local = new Command(
 {
     store, data,
 };
-local.SetAction((parsed, _) => LocalCommand.RunAsync(
-    parsed.GetValue(data), parsed.GetValue(store) == Postgres));
+
+// The parser lets unmatched tokens pass, as the root does. After 'local FOLDER', the data would be deleted at the end.
+local.SetAction((parsed, _) => parsed.UnmatchedTokens.Count > 0
+    ? Task.FromResult(ConsoleText.Complain(
+        "local takes only the options --store and --data. To keep the data, write --data before its folder.",
+        ExitCodes.WrongSettings))
+    : LocalCommand.RunAsync(parsed.GetValue(data), parsed.GetValue(store) == Postgres));
 root.Add(local);
 
 // The parser would quote a password or an overlong word, and compare that with each name for a suggestion.

@@ -27,6 +27,16 @@ public sealed class LocalFolderTests : IDisposable
         Assert.Equal([Path.Combine(Data, trace)], Directory.GetFileSystemEntries(Data));
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("--date ")]
+    public async Task A_folder_without_its_option_is_refused_because_its_data_would_not_be_kept(string option)
+    {
+        await AssertRefusedAsync("write --data before its folder", option, ExitCodes.WrongSettings);
+
+        Assert.False(Directory.Exists(Data));
+    }
+
     [Fact]
     public async Task A_new_folder_gets_a_cluster_and_its_marker()
     {
@@ -61,7 +71,7 @@ public sealed class LocalFolderTests : IDisposable
     }
 
     /// <summary>Many companies set a proxy. This one refuses all connections, and must not be used.</summary>
-    private SiloProcess Start() => SiloProcess.Start(
+    private SiloProcess Start(string option = "--data ") => SiloProcess.Start(
         new Dictionary<string, string>
         {
             ["CASPAXOS_CONTEXT"] = _folder.PathOf("context"),
@@ -69,16 +79,16 @@ public sealed class LocalFolderTests : IDisposable
             ["no_proxy"] = "nothing.test",
         },
         _folder.PathOf($"{Guid.NewGuid():n}.log"),
-        $"local --data {Data}");
+        $"local {option}{Data}");
 
-    private async Task AssertRefusedAsync(string reason)
+    private async Task AssertRefusedAsync(string reason, string option = "--data ", int expected = ExitCodes.NotStarted)
     {
-        await using var local = Start();
+        await using var local = Start(option);
         await Eventually.HoldsAsync(() => Task.FromResult(
             local.Id is null || local.ReadLog().Contains("Ctrl-C", StringComparison.Ordinal)));
         var exitCode = local.Id is null ? await local.WaitForExitAsync() : await local.StopAsync();
 
         Assert.Contains(reason, local.ReadLog(), StringComparison.Ordinal);
-        Assert.Equal(ExitCodes.NotStarted, exitCode);
+        Assert.Equal(expected, exitCode);
     }
 }
