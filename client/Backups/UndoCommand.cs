@@ -62,7 +62,7 @@ internal static class UndoCommand
         "undo",
         "Brings a grain, a grain type or a key back to an earlier time, while the cluster is in use. Lists what " +
         "would be changed, created and deleted, and does it only with --apply. Exit code 3 if nothing is found, 9 if " +
-        "some registers stay as they are. Needs --direct.",
+        "some registers stay as they are, or a silo does not answer. Needs --direct.",
         RunAsync,
         ExportSource.Argument, ExportSource.At, Grain, GrainType, OneKey, GrainOptions.Exact, GrainOptions.Escaped,
         Apply, Save, OtherCluster, AcceptLoss, Show, Job.Rate, ExportSource.KeyFile);
@@ -203,7 +203,7 @@ internal static class UndoCommand
             $"{(kept > 0 ? $", {kept:N0} KEPT" : "")}.";
         var again = $"{ExportSource.AtOption(context, file)} {plan.Owner?.ToOptions()}".Trim();
         return context.Finish(
-            kept + conflicts.Count > 0 ? ExitCodes.Problems : ExitCodes.Applied,
+            ExitCodeOf(kept + conflicts.Count, undo.Silos),
             new
             {
                 file.ClusterId,
@@ -228,6 +228,10 @@ internal static class UndoCommand
                 .. takeBack is null ? Array.Empty<string>() : [$"To take this back: {takeBack}"],
             ]);
     }
+
+    /// <summary>A silent silo may go on serving the former data. A stopped application has no such silo.</summary>
+    internal static int ExitCodeOf(int unrestored, DeactivatedSilos? silos) =>
+        unrestored > 0 || silos is { Silent.Count: > 0 } ? ExitCodes.Problems : ExitCodes.Applied;
 
     private static string Describe(DeactivatedSilos silos) => silos.IsComplete()
         ? $"Silos that have deactivated the grains: {silos.Confirmed}. The next calls find the restored data."
