@@ -15,7 +15,7 @@ internal static class ExitCodes
     /// <summary>There is no register to read or to delete.</summary>
     public const int Absent = 3;
 
-    /// <summary>No quorum answered in time. Nothing was changed, and nothing will be.</summary>
+    /// <summary>No quorum answered in time. An operation has no effect. A job keeps its earlier changes.</summary>
     public const int Unavailable = 4;
 
     /// <summary>The operation may be applied, now, later or never.</summary>
@@ -56,7 +56,7 @@ internal static class ExitCodes
           1    wrong usage or invalid input; nothing was sent
           2    refused: the condition is not met; nothing was changed
           3    absent: nothing to get, or nothing to delete
-          4    unavailable: no quorum in time; nothing was changed and nothing will be
+          4    unavailable: no quorum in time; a single operation has no effect, but a job keeps its earlier changes
           5    unknown: the operation may be applied or not; a command to retry it safely is printed
           6    cannot connect, or another failure
           7    forbidden: the caller has no right to this register; nothing was changed

@@ -96,7 +96,8 @@ internal static partial class CommandRunner
         OutputFailedException lost => (lost.ExitCode, lost.Message),
         RegisterGrainUnavailableException or RegisterUnavailableException or AcceptorUnavailableException
             or TimeoutException or OperationCanceledException =>
-            (ExitCodes.Unavailable, $"Unavailable, nothing was changed. Try again later. {Sentence(failure)}"),
+            (ExitCodes.Unavailable,
+                $"Unavailable. Any changes that the command has made remain. Try again later. {Sentence(failure)}"),
         UnauthorizedAccessException => (ExitCodes.Forbidden, $"Forbidden: this did nothing. {Sentence(failure)}"),
         ArgumentException => (ExitCodes.Usage, Sentence(failure)),
         _ => (ExitCodes.Failed, $"Failed: {Sentence(failure)}"),

@@ -88,6 +88,11 @@ public sealed class PrintedTextTests(PostgresFixture postgres)
     }
 
     [Fact]
+    public void A_timeout_claims_no_more_than_the_command_knows() => Assert.Equal(
+        (4, "Unavailable. Any changes that the command has made remain. Try again later. No answer."),
+        CommandRunner.Explain(new TimeoutException("No answer."), interrupted: false));
+
+    [Fact]
     public void An_interruption_claims_no_more_than_the_command_knows()
     {
         var unknown = new CommandFailedException(ExitCodes.Unknown, "Repeat it with --at 7.");
