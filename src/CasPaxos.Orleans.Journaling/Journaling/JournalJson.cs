@@ -28,6 +28,7 @@ internal sealed class JournalJson : IJsonTypeInfoResolver
         _exact = new(own)
         {
             IncludeFields = true,
+            WriteIndented = false, // An entry of a journal is one line.
             TypeInfoResolver = JsonTypeInfoResolver.Combine([.. own.TypeInfoResolverChain, complete])
                 .WithAddedModifier(JsonStacks.Watch),
         };

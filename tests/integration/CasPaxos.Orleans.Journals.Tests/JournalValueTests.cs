@@ -30,8 +30,9 @@ public sealed class JournalValueTests
 
         foreach (var amount in (int[])[1, 2, 4])
         {
-            using var silo = JournalSilos.BuildSilo(
-                builder => builder.AddCasPaxosJournalStorage().Services.AddSingleton(registers));
+            using var silo = JournalSilos.BuildSilo(builder => builder.AddCasPaxosJournalStorage()
+                .Configure<JsonJournalOptions>(json => json.SerializerOptions.WriteIndented = amount == 2)
+                .Services.AddSingleton(registers));
             await silo.StartAsync();
             var budget = silo.Grains().GetGrain<IBudgetGrain>("ada");
             var refusal = await Assert.ThrowsAsync<NotSupportedException>(() => budget.SpendAsync(8, withNote: true));
