@@ -146,7 +146,7 @@ internal static class ImportCommand
         try
         {
             var (rows, reminderRows) = await SurveyAsync(context, source, census, report, move.LeavesReminders);
-            MappingCheck.RequireRows(mappings, census);
+            MappingCheck.RequireRows(mappings, census, isFinal: move.IsMoving && context.Get(SkipUnmapped));
             check.RequireFit(mappings, census, settings.KeyPrefix, isServiceNamed: serviceId is not null);
             await move.ReportAsync(import, mappings.States, missed: [], finished: false);
             await report.WatchAsync(import.RunAsync(rows, context.Token), () => ImportReport.Text(import));

@@ -36,7 +36,7 @@ internal sealed class HasherChoice
 
     /// <summary>Returns null if grains see a row. Otherwise it is outdated, or the operator must decide.</summary>
     /// <param name="row">The row.</param>
-    /// <param name="found">The hashers of all rows of its state.</param>
+    /// <param name="found">The hashers of all rows of its grain type and state.</param>
     /// <param name="hasChanged">True if any state of its service has rows of several hashers.</param>
     public (RowResult Result, string? Reason)? Judge(StockRow row, List<StockHasher> found, bool hasChanged)
     {
@@ -53,8 +53,8 @@ internal sealed class HasherChoice
 
             // It may belong to another storage, with a hasher of its own.
             { } present => Refuse(
-                $"no row of this state has the hasher {NameOf(present)}. If its grains see their states, add " +
-                $"--hasher {row.State}={NameOf(row.Hasher)}. To leave them out, add --hasher " +
+                $"no row of this grain type has the hasher {NameOf(present)}. If its grains see their states, import " +
+                $"it with --hasher {row.State}={NameOf(row.Hasher)}. To leave them out, add --hasher " +
                 $"{row.State}={NameOf(present)}"),
         };
 

@@ -15,8 +15,8 @@ internal sealed class ImportDuringMove(
     public bool IsMoving => moves.Count > 0;
 
     /// <summary>
-    /// True if any move of the service has begun. The application then runs, and its reminders either stay in their
-    /// table, or are copied by the silos.
+    /// True if these states or the reminders are moving in. The application then runs, and its reminders either stay
+    /// in their table, or are copied by the silos.
     /// </summary>
     public bool LeavesReminders { get; private init; }
 
@@ -58,8 +58,9 @@ internal sealed class ImportDuringMove(
             _ => null,
         };
         var named = all.FindAll(move => storages is [] || storages.Contains(move.Subject.Storage));
+        var leavesReminders = named is [_, ..] || begun.Exists(static move => move.Subject.Storage is null);
         return problem is null
-            ? new(registers, named, settings.DryRun, timeout) { LeavesReminders = begun is [_, ..] }
+            ? new(registers, named, settings.DryRun, timeout) { LeavesReminders = leavesReminders }
             : throw new AdminException(AdminFailure.Refused, problem);
     }
 

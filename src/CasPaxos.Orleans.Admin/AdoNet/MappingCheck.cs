@@ -14,15 +14,18 @@ internal sealed class MappingCheck(DeclaredKeys keys, DeclaredStates states)
         (await DeclaredStates.In(registers).ReadAsync(stop)).Value ?? new([]));
 
     /// <summary>Refuses a misspelt name of a state or a class, which <c>--skip-unmapped</c> would let pass.</summary>
+    /// <param name="mappings">The mappings.</param>
+    /// <param name="census">The rows.</param>
+    /// <param name="isFinal">True if a move may end without the rows that no mapping takes.</param>
     /// <exception cref="AdminException">A name has no rows, and another one is probably meant.</exception>
-    public static void RequireRows(StateMappings mappings, TableCensus census)
+    public static void RequireRows(StateMappings mappings, TableCensus census, bool isFinal = false)
     {
         var present = census.States.Select(static one => one.State).Order(StringComparer.Ordinal).ToList();
         var missing = mappings.States.Except(present).ToList();
         var others = present.Except([.. mappings.States, OrleansInternals.Subscriptions.StateName]).ToList();
-        var hasNone = missing.Count == mappings.States.Count();
+        var isSuspect = isFinal || missing.Count == mappings.States.Count();
         if (missing.Find(state => others.Exists(
-            other => hasNone || other.Equals(state.Trim(), StringComparison.OrdinalIgnoreCase))) is { } wrong)
+            other => isSuspect || other.Equals(state.Trim(), StringComparison.OrdinalIgnoreCase))) is { } wrong)
         {
             throw AdminException.Refuse(
                 $"There is no row of state '{ShellText.Escape(wrong)}'. The table has the states {Quote(others)}.");

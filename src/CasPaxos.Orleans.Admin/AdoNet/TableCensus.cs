@@ -11,6 +11,9 @@ internal sealed class TableCensus(StateMappings mappings, HasherChoice hashers)
     /// <summary>For each state, its hashers by the hash that they have given to its name.</summary>
     private readonly Dictionary<(string Service, string State), Dictionary<int, StockHasher>> _hashers = [];
 
+    /// <summary>The same for each mapping. Storages with different hashers may share the table and a name.</summary>
+    private readonly Dictionary<(string Service, StateMapping Mapping), Dictionary<int, StockHasher>> _mapped = [];
+
     private readonly Dictionary<(string Service, StateMapping Mapping), HashSet<PayloadClass>> _classes = [];
     private readonly HashSet<(string State, PayloadClass Class, bool IsMapped)> _payloads = [];
     private readonly HashSet<string> _changedServices = new(StringComparer.Ordinal);
@@ -43,9 +46,12 @@ internal sealed class TableCensus(StateMappings mappings, HasherChoice hashers)
     /// <summary>Returns null if the grains of the source see a row.</summary>
     public (RowResult Result, string? Reason)? JudgeHasher(StockRow row)
     {
+        var found = FindOwner(mappings.Match(row)) is { } owner
+            ? _mapped.GetValueOrDefault((row.ServiceId, owner.Mapping))
+            : _hashers.GetValueOrDefault((row.ServiceId, row.State));
+
         // A dry run reads the table of a running application, so there may be new rows.
-        var found = _hashers.GetValueOrDefault((row.ServiceId, row.State))?.Values.ToList() ?? [row.Hasher];
-        return hashers.Judge(row, found, _changedServices.Contains(row.ServiceId));
+        return hashers.Judge(row, found?.Values.ToList() ?? [row.Hasher], _changedServices.Contains(row.ServiceId));
     }
 
     /// <summary>Says why the other rows put the owner of a row in doubt; null if they do not.</summary>
@@ -71,6 +77,9 @@ internal sealed class TableCensus(StateMappings mappings, HasherChoice hashers)
             $"{mapping with { Class = StateMapping.AnyClass }}";
     }
 
+    private static RowOwner? FindOwner(List<RowOwner> owners) =>
+        owners is [] ? null : StateMappings.Choose(owners).Owner;
+
     private void Add(StockRow row)
     {
         Interlocked.Increment(ref _read);
@@ -87,11 +96,13 @@ internal sealed class TableCensus(StateMappings mappings, HasherChoice hashers)
             _payloads.Add((row.State, row.Class, IsMapped: owners is [_, ..]));
         }
 
-        if (owners is [] || StateMappings.Choose(owners).Owner is not { } owner)
+        if (FindOwner(owners) is not { } owner)
         {
             return;
         }
 
+        _mapped.TryAdd((row.ServiceId, owner.Mapping), []);
+        _mapped[(row.ServiceId, owner.Mapping)].TryAdd(row.StateHash, row.Hasher);
         if (mappings.AnyHash)
         {
             var grain = (row.ServiceId, row.State, row.StateHash, owner.Grain!.Value);

@@ -51,6 +51,28 @@ public sealed class ImportMappingTests
     }
 
     [Fact]
+    public async Task The_rows_of_a_type_with_a_hasher_of_its_own_are_not_outdated()
+    {
+        StockRow[] rows = [Row("state", "1", "Plan", StockHasher.Orleans3), Row("state", "2", "Town")];
+        string[] mappings = ["state=plan:integer:Plan", "state=town:integer:Town"];
+
+        Assert.Equal("Refused town", await RunAsync(rows, mappings, ["default"]));
+    }
+
+    [Fact]
+    public async Task A_move_that_skips_rows_refuses_a_mapping_without_any()
+    {
+        var mappings = StateMappings.Parse(["cart=basket:integer", "wishs=basket:integer"], anyHash: false);
+        var census = new TableCensus(mappings, HasherChoice.Parse([]));
+        await census.ReadAsync(new[] { Row("cart", "1"), Row("wishes", "1") }.ToAsyncEnumerable());
+
+        MappingCheck.RequireRows(mappings, census);
+        var refusal = Assert.Throws<AdminException>(() => MappingCheck.RequireRows(mappings, census, isFinal: true));
+
+        Assert.Contains("no row of state 'wishs'", refusal.Message);
+    }
+
+    [Fact]
     public async Task Rows_of_one_grain_with_unchecked_hashes_are_refused()
     {
         var row = Row("plan", "1");
