@@ -25,8 +25,10 @@ internal static class ErasedGrains
         var (wasErased, hasGrains) = (forgotten.ToTest(), false);
         using var reader = new ExportReader(file);
 
-        // Another cluster may have been restored from an older backup, and has not taken part in the erasure.
+        // Another cluster may have been restored from an older backup, and has not taken part in the erasure. A store
+        // may have been salvaged long after its last write.
         var moment = reader.Header.ClusterId == registers.Configuration.ClusterId
+            && reader.Header.Kind != ExportKind.Salvage
             ? reader.Header.Moment ?? reader.Header.Began
             : DateTimeOffset.MinValue;
         await foreach (var state in FoundState.ReadAllAsync(ListHashed(), stop))

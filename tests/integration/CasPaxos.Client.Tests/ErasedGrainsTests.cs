@@ -14,13 +14,17 @@ public sealed class ErasedGrainsTests
     private static readonly DateTimeOffset Erasure = DateTimeOffset.UnixEpoch.AddDays(1);
 
     private readonly RegisterClient _registers = KeyKindTests.NewCluster();
+    private ExportKind _kind = ExportKind.Backup;
 
     [Theory]
     [InlineData(true, -1, true)]
     [InlineData(true, 1, false)]
     [InlineData(false, 1, true)]
-    public async Task Only_a_later_file_of_this_cluster_has_new_data(bool isOwn, int hoursLater, bool isWithheld)
+    [InlineData(true, 1, true, true)]
+    public async Task Only_a_later_backup_of_this_cluster_has_new_data(
+        bool isOwn, int hoursLater, bool isWithheld, bool isSalvage = false)
     {
+        _kind = isSalvage ? ExportKind.Salvage : ExportKind.Backup;
         var name = ForgottenName.Of(new("shop", GrainType.Create("customer"), IdSpan.Create("ada")));
         await RememberAsync(new ForgottenNames([]).With(name, Erasure, Erasure));
 
@@ -60,9 +64,9 @@ public sealed class ErasedGrainsTests
         Assert.Contains("grains were erased since this backup", refusal.Message);
     }
 
-    private static async Task WriteAsync(Stream file, Guid cluster, int hoursLater)
+    private async Task WriteAsync(Stream file, Guid cluster, int hoursLater)
     {
-        var header = new ExportHeader(1, ExportKind.Backup, cluster, Erasure.AddHours(hoursLater), "", 0);
+        var header = new ExportHeader(1, _kind, cluster, Erasure.AddHours(hoursLater), "", 0);
         await new ExportContent(header, [ExportLine.Of(new(Key), new(Guid.NewGuid(), 1), new byte[] { 1, 0, 7 })])
             .WriteAsync(file, new Pace(TimeProvider.System), default);
     }
