@@ -48,7 +48,7 @@ internal sealed class AdoNetDatabase
     public bool IsBorrowed => _source is not null;
 
     /// <inheritdoc cref="DatabaseTls.IsLacking"/>
-    public bool LacksTls => DatabaseTls.IsLacking(_connectionString, isSqlServer: Dialect is SqlServerDialect);
+    public bool LacksTls => DatabaseTls.IsLacking(_connectionString, _driver.Package is "Microsoft.Data.SqlClient");
 
     /// <summary>True for the address of a replica in such a database.</summary>
     public static bool IsAddress(string? address) =>

@@ -10,12 +10,12 @@ internal static class DatabaseTls
     /// True unless the server is on this machine, or the settings demand TLS. The default of PostgreSQL and MySQL only
     /// prefers it, and goes on without it if the server, or somebody in between, declines.
     /// </summary>
-    public static bool IsLacking(string connectionString, bool isSqlServer = false)
+    public static bool IsLacking(string connectionString, bool encryptsByDefault = false)
     {
         var settings = new DbConnectionStringBuilder { ConnectionString = connectionString };
-        var isDemanded = isSqlServer
-            ? Read("ENCRYPT") is not ("FALSE" or "NO" or "OPTIONAL")
-            : Read("SSLMODE") is "REQUIRE" or "REQUIRED" or "VERIFYCA" or "VERIFYFULL";
+        var isDemanded = Read("ENCRYPT") is { } encrypt
+            ? encrypt is not ("FALSE" or "NO" or "OPTIONAL")
+            : encryptsByDefault || Read("SSLMODE") is "REQUIRE" or "REQUIRED" or "VERIFYCA" or "VERIFYFULL";
         return !isDemanded && !IsLocal(Read("HOST") ?? Read("SERVER") ?? Read("DATASOURCE") ?? "");
 
         string? Read(string keyword) => settings.Keys.Cast<string>()

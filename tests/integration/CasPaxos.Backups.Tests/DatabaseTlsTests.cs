@@ -18,10 +18,12 @@ public sealed class DatabaseTlsTests
     [InlineData("Host=LocalHost:5433", false, false)]
     [InlineData("Host=/run/postgresql", false, false)]
     [InlineData("Data Source=tcp:db0.invalid,1433", true, false)]
+    [InlineData("Data Source=tcp:db0.invalid,1433", false, true)]
+    [InlineData("Data Source=tcp:db0.invalid,1433;Encrypt=True", false, false)]
     [InlineData("Data Source=tcp:db0.invalid,1433;Encrypt=False", true, true)]
     [InlineData("Data Source=tcp:localhost,1433;Encrypt=False", true, false)]
-    public void A_distant_database_needs_a_setting_that_demands_TLS(string text, bool isSqlServer, bool isLacking) =>
-        Assert.Equal(isLacking, DatabaseTls.IsLacking(text, isSqlServer));
+    public void A_distant_database_needs_a_setting_that_demands_TLS(string text, bool isDefault, bool isLacking) =>
+        Assert.Equal(isLacking, DatabaseTls.IsLacking(text, isDefault));
 
     [Theory]
     [InlineData("Host=127.0.0.1;Database=a", false)]
