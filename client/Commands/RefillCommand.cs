@@ -2,6 +2,7 @@ using System.CommandLine;
 using CasPaxos.Partitions;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Databases;
 using CasPaxos.Registers.Membership;
 using CasPaxos.Registers.Slots;
 using static CasPaxos.Client.ChangeOptions;
@@ -46,7 +47,7 @@ internal static class RefillCommand
     private static Task<int> RefillAsync(CommandContext context)
     {
         var (slot, owner) = (Required(context, Slot), context.Get(Owner)?.Trim());
-        if (owner?.Contains('=') == false)
+        if (owner is not null && !ConnectionForms.IsMeant(owner))
         {
             throw CommandFailedException.Usage("--with must be a connection string such as Host=db1;Database=app.");
         }

@@ -40,7 +40,7 @@ internal sealed class ImportReport : IAsyncDisposable
         {
             if (_json is null)
             {
-                var line = $"{NameOf(result)}\t{ShellText.Escape(name)}";
+                var line = $"{NameOf(result)}\t{PrintedKey.Write(name)}";
                 _context.Printer.Line(reason is null ? line : $"{line}\t{ShellText.Escape(reason)}");
                 return;
             }

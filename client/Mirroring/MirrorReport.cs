@@ -46,7 +46,7 @@ internal sealed class MirrorReport(CommandContext context, Mirror mirror)
             _named.IntersectWith(failures.Select(static one => one.Key));
             foreach (var (key, reason) in failures.Where(one => _named.Add(one.Key)))
             {
-                context.Printer.Detail($"FAILED   {ShellText.Escape(key.Text)}: {reason}");
+                context.Printer.Detail($"FAILED   {PrintedKey.Write(key.Text)}: {reason}");
             }
 
             _failed = mirror.FailedKeys;

@@ -32,13 +32,13 @@ internal sealed class LastBackupCheck(TimeProvider time, int rate, Func<BackupKe
                 await ReadAsync(path, stop);
             }
         }
-        catch (InvalidDataException damage)
+        catch (InvalidDataException damage) when (!BackupCipher.LacksKey(damage))
         {
             return damage;
         }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or InvalidDataException)
         {
-            // It was moved meanwhile, or belongs to another user. That must not hold the next backup up.
+            // It was moved meanwhile, or has another owner or key. That must not hold the next backup up.
         }
 
         _seen = now;

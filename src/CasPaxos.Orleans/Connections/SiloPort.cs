@@ -46,8 +46,10 @@ internal sealed record SiloPort(string Name, IPEndPoint? OpenAddress, Func<bool>
     private static IPEndPoint Advertised(EndpointOptions endpoints, int port) =>
         new(endpoints.AdvertisedIPAddress ?? IPAddress.Loopback, port);
 
+#pragma warning disable CA1859 // Only the interface has the methods that build a pipeline.
     private static SiloConnectionOptions.ISiloConnectionBuilderOptions ConnectionsOf(IServiceProvider services) =>
         services.GetRequiredService<IOptions<SiloConnectionOptions>>().Value;
+#pragma warning restore CA1859
 
     /// <summary><c>UseTls</c> leaves no options behind, only a step in the pipeline of connections.</summary>
     private static bool UsesTls(IServiceProvider services, Action<IConnectionBuilder> configure)
