@@ -1,6 +1,5 @@
 using System.Text;
 using CasPaxos.Orleans.Admin;
-using CasPaxos.Orleans.Storage;
 using Orleans.Storage;
 
 namespace CasPaxos.Client.Tests;
