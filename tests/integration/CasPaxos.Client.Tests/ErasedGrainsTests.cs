@@ -1,5 +1,6 @@
 using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Forgetting;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Testing;
