@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Text.Json;
 using CasPaxos.Registers;
 
 namespace CasPaxos.Orleans.Admin;
@@ -8,8 +7,6 @@ namespace CasPaxos.Orleans.Admin;
 internal sealed class ReminderImport(
     IRegisterClient registers, ImportSettings settings, Action<RowResult, string, string?> report)
 {
-    private const int Format = 2;
-
     private readonly ConcurrentDictionary<RowResult, long> _results = [];
 
     /// <summary>The number of rows that are done.</summary>
@@ -48,31 +45,27 @@ internal sealed class ReminderImport(
         }
 
         // The ETag stays, because a grain may have stored it with the handle of its reminder.
-        var value = JsonSerializer.SerializeToUtf8Bytes(
-            new Stored(Format, row.Grain, row.Name, row.StartAt, row.Period, row.ETag), JsonSerializerOptions.Web);
+        var value = new ReminderRecord(ReminderRecord.FormatNow, row.Grain, row.Name, row.StartAt, row.Period, row.ETag)
+            .Encode();
         var (result, reason, _) = await StateWrites.WriteAsync(
-            registers, key, value, settings.DryRun, current => Compare(row, current), cancellationToken);
+            registers, key, value, settings.DryRun, current => Compare(key, row, current), cancellationToken);
         return (result, key.Text, reason);
     }
 
-    private (RowResult Result, string? Reason) Compare(StockReminder row, Snapshot current)
+    private (RowResult Result, string? Reason) Compare(RegisterKey key, StockReminder row, Snapshot current)
     {
-        Stored? stored;
+        ReminderRecord stored;
         try
         {
-            stored = JsonSerializer.Deserialize<Stored>(current.Payload.Span, JsonSerializerOptions.Web);
+            stored = ReminderRecord.Read(key, current.Payload);
         }
-        catch (JsonException)
+        catch (InvalidDataException)
         {
-            stored = null;
+            return (RowResult.Conflict, "it contains something other than a reminder");
         }
 
-        return stored is not { Format: Format } ? (RowResult.Conflict, "it contains something other than a reminder")
-            : stored.StartAt == row.StartAt && stored.Period == row.Period ? (RowResult.Same, null)
+        return stored.StartAt == row.StartAt && stored.Period == row.Period ? (RowResult.Same, null)
             : settings.Overwrite ? (RowResult.Overwritten, null)
             : (RowResult.Conflict, $"the reminder has other times, at ETag {current.ETag}");
     }
-
-    /// <summary>The JSON that the package of reminders stores. Programs that administer need not have it.</summary>
-    private sealed record Stored(int Format, string Grain, string Name, DateTime StartAt, TimeSpan Period, string ETag);
 }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
@@ -23,24 +22,13 @@ internal sealed record ReminderRecord(
         new(JsonSerializerDefaults.Web) { TypeInfoResolver = FormattedJson.Resolver };
 
     /// <summary>
-    /// True from the registration until the call of a tick has ended. See <see cref="FirstTicks"/>. A silo that does
-    /// not know the property ignores it.
+    /// True from the registration until the call of a tick has ended. A silo that does not know the property ignores
+    /// it.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool OwesFirstTick { get; init; }
 
-    public static ReminderRecord From(ReminderEntry entry) => new(
-        FormatNow,
-        entry.GrainId.ToString(),
-        entry.ReminderName,
-        entry.StartAt,
-        entry.Period,
-        Guid.NewGuid().ToString("N"));
-
     public byte[] Encode() => JsonSerializer.SerializeToUtf8Bytes(this, Json);
-
-    /// <inheritdoc cref="Read"/>
-    public static ReminderEntry Decode(RegisterKey key, ReadOnlyMemory<byte> value) => Read(key, value).ToEntry(key);
 
     /// <summary>Decodes the value of a register.</summary>
     /// <exception cref="InvalidDataException">The value is not a reminder, or has an unknown format.</exception>
@@ -52,17 +40,4 @@ internal sealed record ReminderRecord(
             : throw new InvalidDataException(
                 $"Register '{key}' contains a reminder without a grain, a name or an ETag.");
     }
-
-    public ReminderEntry ToEntry(RegisterKey key) => new()
-    {
-        // The type of the grain may contain a slash too. Then only the key shows where it ends.
-        GrainId = Grain.AsSpan().Count('/') > 1 && ReminderKeys.TryParse(key.Text, () => Grain, out var parsed)
-            && $"{parsed.Grain}" == Grain
-                ? parsed.Grain
-                : GrainId.Parse(Grain, CultureInfo.InvariantCulture),
-        ReminderName = Name,
-        StartAt = StartAt,
-        Period = Period,
-        ETag = ETag,
-    };
 }
