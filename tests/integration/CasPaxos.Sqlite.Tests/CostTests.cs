@@ -75,12 +75,14 @@ public sealed class CostTests
     public async Task Values_beyond_the_memory_for_waiting_ones_are_refused_at_once_and_without_effect()
     {
         using var disk = new SemaphoreSlim(0);
+        using var isWriting = new SemaphoreSlim(0);
         await using var stores = await TestStores.CreateAsync(inMemory: true);
         await stores.Acceptor.StatusAsync(default);
         var value = new string('v', 1 << 20);
         var asked = await SharedStore.UseAsync(stores.Options[0], store =>
         {
-            _ = store.WriteAsync(_ => disk.Wait(Timeout.Infinite));
+            _ = store.WriteAsync(_ => isWriting.Release() == 0 && disk.Wait(Timeout.Infinite));
+            isWriting.Wait(); // Otherwise the writer may take some accepts with this job, and they would not wait.
             var accepts = Enumerable.Range(0, 12).Select(i => stores.Acceptor.AcceptAsync($"{i}", B(1), value));
             return Task.FromResult(accepts.ToList());
         });
