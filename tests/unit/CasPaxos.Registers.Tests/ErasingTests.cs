@@ -158,9 +158,9 @@ public sealed class ErasingTests
 
         Assert.Equal(2_500, counts.Incomplete);
 
-        // The requests that are under way when the first one fails, and one more if the slot cannot list registers: it
-        // finds out whether the slot is down.
-        Assert.InRange(cluster.Acceptors[0].Calls, 0, listsNevertheless ? 300 : 3);
+        // A slot that lists gets one batch, whose erasures retry for as long as the machine takes to notice the fault.
+        // If it cannot list, one register finds out whether it is down.
+        Assert.InRange(cluster.Acceptors[0].Calls, 0, listsNevertheless ? 2_500 / 2 : 3);
     }
 
     [Fact]
