@@ -19,7 +19,7 @@ Usage: ./test.sh [--fast | --all | --slow | --timing] [--quick | --no-build] [--
   SUITE        builds and runs only this suite, by the name that a run prints, such as CasPaxos.Sqlite.Tests or mutants
 
   SEEDS        the number of seeds of the simulator (default 500, with --all 10000)
-  JOBS         how many suites run at the same time (default: the cores, and one more without an option)
+  JOBS         how many suites run at the same time (default: the cores)
   TIME_LIMIT   the seconds after which a suite is ended and fails (default 900, with an option 10800; 0: no limit)
 
   CASPAXOS_CULTURE  the culture and time zone of all suites, such as "sv-SE Europe/Stockholm" or "invariant UTC"
@@ -71,7 +71,7 @@ fast=false
 seeds=10000 limit=10800 jobs=$(nproc) filter='Category!=Campaign'
 unset CASPAXOS_TIMING
 case $mode in
-    default) filter='Category!=Slow' seeds=500 limit=900 jobs=$((jobs + 1)) ;;
+    default) filter='Category!=Slow' seeds=500 limit=900 ;;
     slow) filter+='&Category=Slow' ;;
     timing) filter='Category=Timing' && export CASPAXOS_TIMING=1 ;;
 esac
@@ -285,8 +285,7 @@ for name in $(included "${simulations[@]}"); do
     run_program "$name"
 done &
 
-# Suites wait often, for servers to start and for timeouts. So the default run starts more of them than there are cores.
-# The slow tests start many silos each, and more suites would only slow each other down.
+# Each suite runs its tests side by side, so one suite for each core keeps the machine busy.
 for name in $order; do
     if [[ $name == *.Tests ]]; then start run_suite "$name"; else start run_program "$name"; fi
 done
