@@ -19,6 +19,7 @@ public sealed class ClusterTests : IAsyncLifetime
     private static PeerOptions Options { get; } = new()
     {
         Security = TestCluster.WithSecret,
+        ConnectTimeout = TimeSpan.FromSeconds(30),
         AnswerTimeout = TimeSpan.FromSeconds(10),
         AllowSharedServer = true,
     };
@@ -115,8 +116,7 @@ public sealed class ClusterTests : IAsyncLifetime
     [Fact]
     public async Task A_node_that_hung_or_was_cut_off_votes_again_when_it_is_back()
     {
-        using var cluster = await GrpcCluster.OpenAsync(
-            _addresses, Options with { ConnectTimeout = TimeSpan.FromSeconds(30) });
+        using var cluster = await GrpcCluster.OpenAsync(_addresses, Options);
         var client = Client(cluster, TimeSpan.FromSeconds(1));
         _nodes[0].Pause();
         _proxies[1].Mode = ProxyMode.Refuse;

@@ -165,7 +165,9 @@ public sealed class StrangerTests : IAsyncLifetime
     [Trait("Category", "Slow")]
     public async Task Who_does_not_say_who_it_is_is_sent_away()
     {
-        using var client = new PlainClient(Node);
+        await using var usual = await TestCluster.StartAsync(
+            1, options => new() { Listen = options.Listen, Security = options.Security }); // With the default limit.
+        using var client = new PlainClient(usual.Addresses[0]);
         await client.GreetAsync(TestCluster.Secret);
 
         Assert.Contains("within 5 s", (await client.EndAsync()).Detail, StringComparison.Ordinal);

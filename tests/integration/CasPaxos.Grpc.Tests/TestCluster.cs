@@ -26,6 +26,7 @@ internal sealed class TestCluster : IAsyncDisposable
         ConnectTimeout = TimeSpan.FromSeconds(30),
         AnswerTimeout = TimeSpan.FromSeconds(30),
         PageTimeout = TimeSpan.FromSeconds(30),
+        KeepAlive = TimeSpan.FromSeconds(30),
     };
 
     public List<MemoryNode> Nodes { get; } = [];
@@ -49,6 +50,7 @@ internal sealed class TestCluster : IAsyncDisposable
             {
                 Listen = new IPEndPoint(IPAddress.Loopback, 0),
                 Security = WithSecret,
+                GreetingMax = TimeSpan.FromSeconds(20), // The machine may be busy.
             };
             var node = new MemoryNode();
             var server = new AcceptorServer(

@@ -46,6 +46,7 @@ public sealed class DamageTests
     {
         var cluster = new Cluster();
         await cluster.Client().PutAsync(Key, Bytes("one"));
+        await cluster.CalledAsync(2 * 3); // A slot without the value would count as a good copy.
         cluster.Acceptors[0].FlipsBit = cluster.Acceptors[1].FlipsBit = 85;
 
         var read = Assert.IsType<Outcome.Unavailable>(await cluster.Client().GetAsync(Key));

@@ -13,7 +13,7 @@ public sealed class ErasingTests
     public async Task Erasing_leaves_no_row_and_the_register_can_be_written_again_under_a_new_etag()
     {
         var cluster = new Cluster();
-        var client = cluster.Client();
+        var client = cluster.Client(Cluster.Patient);
         var key = new RegisterKey("a register");
         var before = Assert.IsType<Outcome.Applied>(await client.PutAsync(key, Bytes("one"))).ETag;
         await client.DeleteAsync(key);
@@ -34,7 +34,7 @@ public sealed class ErasingTests
     public async Task With_an_acceptor_down_deletes_are_acknowledged_and_erasing_waits()
     {
         var cluster = new Cluster();
-        var client = cluster.Client();
+        var client = cluster.Client(Cluster.Patient);
         var key = new RegisterKey("a register");
         await client.PutAsync(key, Bytes("one"));
         cluster.Acceptors[1].Down = true;
@@ -55,7 +55,7 @@ public sealed class ErasingTests
     public async Task A_young_tombstone_and_a_live_register_are_left_alone()
     {
         var cluster = new Cluster();
-        var client = cluster.Client();
+        var client = cluster.Client(Cluster.Patient);
         await client.PutAsync(new RegisterKey("live"), Bytes("one"));
         await client.PutAsync(new RegisterKey("dead"), Bytes("two"));
         await client.DeleteAsync(new RegisterKey("dead"));
@@ -99,7 +99,7 @@ public sealed class ErasingTests
     public async Task A_late_retry_of_an_erased_register_is_not_applied_again_and_no_etag_repeats()
     {
         var cluster = new Cluster();
-        var client = cluster.Client();
+        var client = cluster.Client(Cluster.Patient);
         var key = new RegisterKey("a register");
         var append = new Change.Append(Bytes("x"));
         var first = new Operation(new OperationId(Guid.NewGuid()), append, FirstPosition: ETag.Absent);
@@ -220,7 +220,7 @@ public sealed class ErasingTests
     public async Task Erasing_a_register_of_which_there_are_only_promises_leaves_no_row()
     {
         var cluster = new Cluster();
-        var client = cluster.Client();
+        var client = cluster.Client(Cluster.Patient);
         await client.CompareAndSwapAsync(new RegisterKey("never"), new ETag(Guid.NewGuid(), 1), Bytes("x"));
 
         var erased = await client.EraseAsync(new RegisterKey("never"));
@@ -295,7 +295,7 @@ public sealed class ErasingTests
     private static async Task<RegisterClient> DeletedAsync(Cluster cluster, int registers)
     {
         // Otherwise the queue of a slot that lags behind could be full, and what does not fit is not sent.
-        var client = cluster.Client(new RegisterClientOptions { QueueMax = 3 * registers });
+        var client = cluster.Client(Cluster.Patient with { QueueMax = 3 * registers });
         var keys = Enumerable.Range(0, registers).Select(i => new RegisterKey($"r{i}")).ToList();
         await Task.WhenAll(keys.Select(key => client.PutAsync(key, Bytes("1"))));
         await Task.WhenAll(keys.Select(key => client.DeleteAsync(key)));

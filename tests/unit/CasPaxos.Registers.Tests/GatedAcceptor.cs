@@ -155,6 +155,13 @@ internal sealed class Cluster
         Configuration = Configuration.Majority(Guid.NewGuid(), 1, Acceptors.Select(_ => Guid.NewGuid()));
     }
 
+    /// <summary>For operations that must succeed. An erasure gives up when one phase has timed out.</summary>
+    public static RegisterClientOptions Patient { get; } = new()
+    {
+        Timeout = TimeSpan.FromMinutes(2),
+        Proposer = new() { PhaseTimeout = TimeSpan.FromMinutes(1) },
+    };
+
     public Configuration Configuration { get; }
 
     public GatedAcceptor[] Acceptors { get; }
@@ -169,7 +176,8 @@ internal sealed class Cluster
     /// </summary>
     public RegisterClient ClientWithout(int slot) => new(
         Configuration,
-        [.. Acceptors.Select((acceptor, i) => i == slot ? new GatedAcceptor { Down = true } : acceptor)]);
+        [.. Acceptors.Select((acceptor, i) => i == slot ? new GatedAcceptor { Down = true } : acceptor)],
+        options: new RegisterClientOptions { Timeout = Patient.Timeout });
 
     /// <summary>Waits until so many requests have arrived, because some slots answer after the quorum.</summary>
     public async Task CalledAsync(int calls)

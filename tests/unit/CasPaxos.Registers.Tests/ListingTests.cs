@@ -128,7 +128,7 @@ public sealed class ListingTests
         await Task.WhenAll(
             Enumerable.Range(0, 1_000).Select(i => client.PutAsync(new RegisterKey($"r{i}"), Bytes($"{i}"))));
         cluster.Acceptors[2].Down = true;
-        var lister = cluster.Client();
+        var lister = cluster.Client(new RegisterClientOptions { Timeout = Cluster.Patient.Timeout });
         Array.ForEach(cluster.Acceptors, acceptor => acceptor.Reset());
         Array.ForEach(cluster.Acceptors, acceptor => acceptor.BatchDelay = TimeSpan.FromMilliseconds(10));
 

@@ -14,7 +14,7 @@ public sealed class PartTests
     private readonly RegisterClient _client;
     private readonly Guid _id = Guid.NewGuid();
 
-    public PartTests() => _client = _cluster.Client(new() { Timeout = TimeSpan.FromMinutes(1) });
+    public PartTests() => _client = _cluster.Client(Cluster.Patient);
 
     private PartStore Parts => _client.Parts;
 
@@ -111,7 +111,7 @@ public sealed class PartTests
     [Fact]
     public async Task A_deleted_part_leaves_no_tombstone()
     {
-        var client = new Cluster(slots: 1).Client(new() { Timeout = TimeSpan.FromMinutes(1) });
+        var client = new Cluster(slots: 1).Client(Cluster.Patient);
         await client.Parts.CreateAsync(Key, new(_id, 0), One, default);
 
         Assert.Equal(1, await client.Parts.CollectAsync(Key, default));

@@ -136,6 +136,9 @@ public sealed class RegisterClientTests
         var releases = Array.ConvertAll(cluster.Acceptors, acceptor => acceptor.Hold());
 
         var underWay = client.PutAsync(Key, Bytes("two"), first.Token);
+
+        // While a late reply is handled, the put only waits in the mailbox.
+        await Wait.UntilAsync(() => client.Statistics(Key)!.AcceptRounds > 1);
         var behind = client.PutAsync(Key, Bytes("three"), second.Token);
         await first.CancelAsync();
         await second.CancelAsync();

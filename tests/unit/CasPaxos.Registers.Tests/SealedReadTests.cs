@@ -71,7 +71,9 @@ public sealed class SealedReadTests
         var late = new AcceptorCall(Key, new AcceptorRequest.Accept(
             1, await DeadWriterPromisedAsync(cluster), Bytes("not a record"), Ballot.Zero));
 
-        var read = await cluster.Client().GetSealedAsync(Key);
+        // Otherwise the read may end before the last slot has its prepare.
+        var patient = new ProposerSettings { StragglerTimeout = TimeSpan.FromMinutes(1) };
+        var read = await cluster.Client(new RegisterClientOptions { Proposer = patient }).GetSealedAsync(Key);
         var replies = new List<AcceptorReply>();
         foreach (var acceptor in cluster.Acceptors)
         {

@@ -69,8 +69,8 @@ public sealed class TelemetryTests : IDisposable
         var client = NewClient(out _);
 
         await client.PutAsync(new RegisterKey("batches"), "1"u8.ToArray());
-        await Wait.UntilAsync(() => Tagged(Telemetry.BatchSize).Any(tags => (int)tags["slot"]! == 2)
-            && Sum(Telemetry.QueueLength) == 0); // The third slot may answer after the quorum.
+        await Wait.UntilAsync(() => Tagged(Telemetry.BatchSize).DistinctBy(tags => (int)tags["slot"]!).Count() == 3
+            && Sum(Telemetry.QueueLength) == 0); // Any slot may answer after the quorum.
 
         Assert.Equal([0, 1, 2], Tagged(Telemetry.BatchSize).Select(tags => (int)tags["slot"]!).Distinct().Order());
         Assert.Equal(0, Sum(Telemetry.QueueLength));
