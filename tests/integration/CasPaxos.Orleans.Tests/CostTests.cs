@@ -30,67 +30,52 @@ public sealed class CostTests(CountedCluster service) : IClassFixture<CountedClu
     public async Task A_cold_change_is_two_messages_and_two_statements_a_slot()
     {
         Need();
-        await CountAsync(() => Silo.PutAsync(new RegisterKey("cost/first"), new byte[10])); // Activates the acceptors.
-
-        var costs = await CountAgainAsync(() => Silo.PutAsync(new RegisterKey($"cost/{Guid.NewGuid()}"), new byte[10]));
-
-        AssertRounds(costs, writes: 2, reads: 0);
+        await CheckAsync(
+            prepare: _ => PutAsync(new RegisterKey("cost/first")), // Activates the acceptors.
+            work: PutAsync,
+            check: costs => AssertRounds(costs, writes: 2, reads: 0));
     }
 
     [SkippableFact]
     public async Task A_warm_change_is_one_message_and_one_statement_a_slot()
     {
         Need();
-        var key = new RegisterKey("cost/warm");
-        await CountAsync(() => Silo.PutAsync(key, new byte[10]));
-
-        var costs = await CountAgainAsync(() => Silo.PutAsync(key, new byte[10]));
-
-        AssertRounds(costs, writes: 1, reads: 0);
+        await CheckAsync(prepare: PutAsync, work: PutAsync, check: costs => AssertRounds(costs, writes: 1, reads: 0));
     }
 
     [SkippableFact]
     public async Task An_agreed_read_is_one_message_a_slot_and_writes_nothing()
     {
         Need();
-        var key = new RegisterKey("cost/read");
-        await CountAsync(() => Silo.PutAsync(key, new byte[10]));
-
-        var costs = await CountAgainAsync(() => Silo.GetAsync(key));
-
-        AssertRounds(costs, writes: 0, reads: 1);
+        await CheckAsync(
+            prepare: PutAsync,
+            work: key => Silo.GetAsync(key),
+            check: costs => AssertRounds(costs, writes: 0, reads: 1));
     }
 
     [SkippableFact]
     public async Task Changes_that_wait_at_one_register_share_their_rounds()
     {
         Need();
-        var key = new RegisterKey("cost/hot");
-        await CountAsync(() => Silo.IncrementAsync(key));
-
-        var costs = await CountAgainAsync(
-            () => Task.WhenAll(Enumerable.Range(0, 64).Select(_ => Silo.IncrementAsync(key))));
 
         // The first change has its own round, and the others share one. There are more rounds if some of the 64 come
         // late.
-        Assert.InRange(costs.Writes, 3, 15);
-        Assert.InRange(costs.Messages, 3, 15);
-        Assert.Equal(costs.Writes, costs.Commits);
+        await CheckAsync(
+            prepare: key => Silo.IncrementAsync(key),
+            work: key => Task.WhenAll(Enumerable.Range(0, 64).Select(_ => Silo.IncrementAsync(key))),
+            check: costs => AssertShared(costs, most: 15));
     }
 
     [SkippableFact]
     public async Task Changes_of_many_registers_share_messages_and_commits()
     {
         Need();
-        var keys = Enumerable.Range(0, 64).Select(i => new RegisterKey($"cost/many/{i}")).ToList();
-        await CountAsync(() => Task.WhenAll(keys.Select(key => Silo.PutAsync(key, new byte[10]))));
-
-        var costs = await CountAgainAsync(() => Task.WhenAll(keys.Select(key => Silo.PutAsync(key, new byte[10]))));
 
         // These are 192 requests. Sent alone, they would need 192 messages and 192 commits.
-        Assert.InRange(costs.Writes, 3, 40);
-        Assert.InRange(costs.Messages, 3, 40);
-        Assert.Equal(costs.Writes, costs.Commits);
+        await CheckAsync(prepare: PutManyAsync, work: PutManyAsync, check: costs => AssertShared(costs, most: 40));
+
+        Task PutManyAsync(RegisterKey stem) =>
+            Task.WhenAll(Enumerable.Range(0, 64).Select(i => PutAsync(new RegisterKey($"{stem.Text}/{i}"))));
     }
 
     private static void Need() => Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
@@ -108,19 +93,36 @@ public sealed class CostTests(CountedCluster service) : IClassFixture<CountedClu
         Assert.Equal(costs.Writes, costs.Commits);
     }
 
-    /// <summary>
-    /// Counts work that can be repeated. Now and then the servers commit something else during a count. A commit that
-    /// the work itself causes shows in every count.
-    /// </summary>
-    private async Task<Costs> CountAgainAsync(Func<Task> work)
+    private static void AssertShared(Costs costs, int most)
     {
-        var costs = await CountAsync(work);
-        for (var tries = 1; tries < 4 && costs.Commits > costs.Writes; tries++)
+        Assert.InRange(costs.Writes, 3, most);
+        Assert.InRange(costs.Messages, 3, most);
+        Assert.Equal(costs.Writes, costs.Commits);
+    }
+
+    private async Task PutAsync(RegisterKey key) => await Silo.PutAsync(key, new byte[10]);
+
+    /// <summary>
+    /// Checks the costs of work on a new register, in up to four tries. Now and then the servers commit something else
+    /// during a count, or a stall has a request sent twice or counted late. A cost that the work itself causes shows in
+    /// every count.
+    /// </summary>
+    private async Task CheckAsync(Func<RegisterKey, Task> prepare, Func<RegisterKey, Task> work, Action<Costs> check)
+    {
+        var costs = await CountAnewAsync();
+        for (var tries = 1; tries < 4 && Record.Exception(() => check(costs)) is not null; tries++)
         {
-            costs = await CountAsync(work);
+            costs = await CountAnewAsync();
         }
 
-        return costs;
+        check(costs);
+
+        async Task<Costs> CountAnewAsync()
+        {
+            var key = new RegisterKey($"cost/{Guid.NewGuid()}");
+            await CountAsync(() => prepare(key));
+            return await CountAsync(() => work(key));
+        }
     }
 
     private async Task<Costs> CountAsync(Func<Task> work)

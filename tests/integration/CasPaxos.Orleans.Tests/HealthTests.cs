@@ -25,16 +25,15 @@ public sealed class HealthTests
             ];
             var servers = cluster.Postgres.Servers;
 
-            await Task.WhenAll(checks.Select(check => UntilAsync(check, HealthStatus.Healthy)));
+            await Task.WhenAll(checks.Select(check => UntilAsync(check, HealthStatus.Healthy, reachable: 3)));
             await servers[2].KillAsync();
-            var degraded = await Task.WhenAll(checks.Select(check => UntilAsync(check, HealthStatus.Degraded)));
+            await Task.WhenAll(checks.Select(check => UntilAsync(check, HealthStatus.Degraded, reachable: 2)));
             await servers[1].KillAsync();
-            var unhealthy = await Task.WhenAll(checks.Select(check => UntilAsync(check, HealthStatus.Unhealthy)));
+            var unhealthy = await Task.WhenAll(
+                checks.Select(check => UntilAsync(check, HealthStatus.Unhealthy, reachable: 1)));
             await Task.WhenAll(servers[1].RestartAsync(), servers[2].RestartAsync());
-            await Task.WhenAll(checks.Select(check => UntilAsync(check, HealthStatus.Healthy)));
+            await Task.WhenAll(checks.Select(check => UntilAsync(check, HealthStatus.Healthy, reachable: 3)));
 
-            Assert.All(degraded, report => Assert.Equal([true, true, false], Reachable(report)));
-            Assert.All(unhealthy, report => Assert.Equal([true, false, false], Reachable(report)));
             Assert.All(unhealthy, report => Assert.Contains(
                 "Replica 1", report.Entries["caspaxos-ready"].Description, StringComparison.Ordinal));
             Assert.All(unhealthy, report =>
@@ -184,8 +183,13 @@ public sealed class HealthTests
     private static IEnumerable<bool> Reachable(HealthReport report) =>
         ((RegisterHealth)report.Entries["caspaxos-ready"].Data["service"]).Slots.Select(slot => slot.Reachable);
 
-    private static Task<HealthReport> UntilAsync(HealthCheckService checks, HealthStatus status) =>
-        Eventually.ReachedAsync(() => checks.CheckHealthAsync(), report => report.Status == status);
+    /// <summary>Also waits until just the first slots are reachable. A slow one can cause the same status.</summary>
+    private static Task<HealthReport> UntilAsync(HealthCheckService checks, HealthStatus status, int reachable) =>
+        Eventually.ReachedAsync(
+            () => checks.CheckHealthAsync(),
+            report => report.Status == status
+                && report.Entries["caspaxos-ready"].Data.ContainsKey("service")
+                && Reachable(report).SequenceEqual(Enumerable.Range(0, 3).Select(slot => slot < reachable)));
 
     private sealed class Source(string name) : IHealthSource
     {

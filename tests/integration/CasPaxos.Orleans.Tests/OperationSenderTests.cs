@@ -310,9 +310,16 @@ public sealed class OperationSenderTests
     [Fact]
     public async Task A_slow_refusal_reaches_the_caller_though_the_operation_was_sent_again()
     {
+        var resent = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var routes = new ScriptedRoutes(async attempt =>
         {
-            await Task.Delay(attempt == 0 ? 3 * ResendAfter : TimeSpan.Zero);
+            if (attempt == 0)
+            {
+                await resent.Task;
+                await Task.Delay(2 * ResendAfter);
+            }
+
+            resent.TrySetResult();
             throw new ArgumentException("too large");
         });
 

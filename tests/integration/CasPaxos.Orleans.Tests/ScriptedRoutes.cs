@@ -12,6 +12,7 @@ internal sealed class ScriptedRoutes(Func<int, Task<OutcomeMessage>> answer)
     public static readonly TimeSpan ResendAfter = TimeSpan.FromSeconds(0.2);
 
     private readonly RecordingTime _time = new();
+    private readonly TaskCompletionSource _askedAgain = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>How long the sender wanted to wait, each time.</summary>
     public List<TimeSpan> Waits => _time.Waits;
@@ -60,12 +61,25 @@ internal sealed class ScriptedRoutes(Func<int, Task<OutcomeMessage>> answer)
     private Task<OutcomeMessage> LocateAsync(int attempt)
     {
         var known = new Outcome.Applied(ETag.Absent, Snapshot.Absent);
-        return LocateDelay > TimeSpan.Zero ? LateAsync(known, LocateDelay, Position)
+        return LocateDelay > TimeSpan.Zero ? LocateLateAsync(known, attempt)
             : Throws ? throw new InvalidOperationException("not connected")
             : attempt < SilentLocates ? Silence()
             : Position is { } position
             ? Task.FromResult(OutcomeMessage.From(known, position))
             : Task.FromResult(OutcomeMessage.From(new Outcome.Unavailable("nobody knows"), null));
+    }
+
+    /// <summary>No answer comes before the second question, however late the timer of the sender fires.</summary>
+    private async Task<OutcomeMessage> LocateLateAsync(Outcome known, int attempt)
+    {
+        if (attempt > 0)
+        {
+            _askedAgain.TrySetResult();
+        }
+
+        var answered = await LateAsync(known, LocateDelay, Position);
+        await _askedAgain.Task;
+        return answered;
     }
 
     /// <summary>Never answers.</summary>
@@ -78,15 +92,32 @@ internal sealed class ScriptedRoutes(Func<int, Task<OutcomeMessage>> answer)
         return OutcomeMessage.From(outcome, position);
     }
 
-    /// <summary>The real time. Records how long the callers wanted to wait.</summary>
+    /// <summary>
+    /// Records how long the callers wanted to wait. Its timers are real, but each lets only its due time pass, so a
+    /// stall of the machine costs the sender nothing.
+    /// </summary>
     private sealed class RecordingTime : TimeProvider
     {
+        private const long TicksPerLook = 100; // So that even a sender that never waits reaches its timeout.
+
+        private long _ticks;
+
         public List<TimeSpan> Waits { get; } = [];
+
+        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+        public override long GetTimestamp() => Interlocked.Add(ref _ticks, TicksPerLook);
 
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
         {
             Waits.Add(dueTime);
-            return base.CreateTimer(callback, state, dueTime, period);
+            return base.CreateTimer(Fire, state, dueTime, period);
+
+            void Fire(object? given)
+            {
+                Interlocked.Add(ref _ticks, dueTime.Ticks);
+                callback(given);
+            }
         }
     }
 }

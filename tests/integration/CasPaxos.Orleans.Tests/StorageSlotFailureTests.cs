@@ -187,7 +187,14 @@ public sealed class StorageSlotFailureTests
     public async Task Calls_of_one_register_take_effect_in_their_order_and_of_many_at_once()
     {
         var acceptor = await OpenAsync();
-        _storage.BeforeRead = static _ => Task.Delay(5);
+        await acceptor.ReadAsync("admitted"); // The store is verified now.
+        _storage.BeforeRead = async state =>
+        {
+            // Otherwise the first reads could end while the thread that starts the others is delayed.
+            await Eventually.HoldsAsync(() => Task.FromResult(
+                state != Register || _storage.UnderWayMax >= GrainStorageSlotRecords.CallsUnderWayMax));
+            await Task.Delay(5);
+        };
 
         AcceptorCall[] batch =
         [
