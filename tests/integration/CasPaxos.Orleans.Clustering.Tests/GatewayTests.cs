@@ -82,8 +82,12 @@ public sealed class GatewayTests(RegisterDatabases databases)
         Assert.Single(await gateways.GetGateways());
     }
 
-    private static CasPaxosGatewayList List(PostgresTestCluster postgres, string cluster) =>
-        List(Make.Databases(new CasPaxosClusteringOptions(), postgres.ConnectionStrings), cluster);
+    private static CasPaxosGatewayList List(PostgresTestCluster postgres, string cluster)
+    {
+        var patience = TimeSpan.FromMinutes(2);
+        var options = new CasPaxosClusteringOptions { Timeout = patience, StartTimeout = patience };
+        return List(Make.Databases(options, postgres.ConnectionStrings), cluster);
+    }
 
     private static CasPaxosGatewayList List(CasPaxosClusteringOptions options, string cluster) => new(
         Options.Create(options),

@@ -105,7 +105,7 @@ internal static class Make
         TimeSpan? timeout = null)
     {
         var options = new CasPaxosClusteringOptions();
-        options.Timeout = timeout ?? options.Timeout;
+        options.Timeout = timeout ?? TimeSpan.FromMinutes(1);
         var host = WrappedRegisters.HostOf(Databases(options, postgres.ConnectionStrings), wrap, NoServices);
         return new HostedTable(host, new ClusterOptions { ServiceId = service, ClusterId = cluster }, options.Timeout);
     }

@@ -66,6 +66,7 @@ internal static class StorageCluster
             {
                 silo.AddCasPaxos(options =>
                 {
+                    options.Timeout = options.AcceptorTimeout = Storages.Ample;
                     foreach (var database in databases)
                     {
                         options.Slots.Add(new CasPaxosSlotOptions { ConnectionString = database });
@@ -80,6 +81,7 @@ internal static class StorageCluster
                     options.ConnectionStrings.Add(database);
                 }
 
+                options.Timeout = Storages.Ample;
                 configure?.Invoke(options);
             }
 

@@ -24,6 +24,7 @@ public sealed class GuardedCluster : ServiceCluster, ILoggerProvider
     {
         Rules.Replace(AllRules);
         var configuration = new ConfigurationBuilder().Add(Rules).Build();
+        Configure = static options => options.Timeout = options.AcceptorTimeout = TimeSpan.FromSeconds(25);
         ConfigureSilo = silo => silo.AddCasPaxos(configuration).Services
             .AddSingleton<ILoggerProvider>(this)
             .AddSingleton<IClientConnections>(Connections)

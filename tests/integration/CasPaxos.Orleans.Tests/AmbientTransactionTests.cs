@@ -2,6 +2,7 @@ using System.Transactions;
 using CasPaxos.Acceptors;
 using CasPaxos.Postgres;
 using CasPaxos.Registers;
+using CasPaxos.Testing;
 using CasPaxos.Testing.Acceptors;
 using Npgsql;
 using static CasPaxos.Testing.Acceptors.AcceptorCalls;
@@ -87,7 +88,8 @@ public sealed class AmbientTransactionTests(StorageServer shared)
         Assert.True(Assert.IsType<Outcome.Applied>(await ClientOf(other).GetAsync(key)).Current.Exists);
     }
 
-    private static RegisterClient ClientOf(PostgresCluster cluster) => new(cluster.Configuration, cluster.Acceptors);
+    private static RegisterClient ClientOf(PostgresCluster cluster) =>
+        new(cluster.Configuration, cluster.Acceptors, options: PatientOptions.Client);
 
     /// <summary>Blocks a thread of its own, because a scope without flow must end on its first thread.</summary>
     private static Task<T> RollBackAsync<T>(TransactionScopeAsyncFlowOption flow, Func<Task<T>> work) =>

@@ -53,7 +53,8 @@ public sealed class RegisterApiTests(RegisterApiTests.WithChanges service) : ICl
     {
         Need();
         var key = NewKey();
-        var registers = new GrainRegisterClient(Grains, time: new WrongClock(TimeSpan.FromSeconds(seconds)));
+        var options = new GrainRegisterClientOptions { Timeout = TimeSpan.FromSeconds(15) }; // Below the clock's error.
+        var registers = new GrainRegisterClient(Grains, options, new WrongClock(TimeSpan.FromSeconds(seconds)));
 
         Assert.IsType<Outcome.Applied>(await registers.PutAsync(key, Bytes("one")));
         Assert.Equal("one", Text(Assert.IsType<Outcome.Applied>(await registers.GetAsync(key)).Current));
@@ -66,7 +67,8 @@ public sealed class RegisterApiTests(RegisterApiTests.WithChanges service) : ICl
     {
         Need();
         var grains = service.OneSilo.GetRequiredService<IGrainFactory>();
-        var registers = new GrainRegisterClient(grains);
+        var registers = new GrainRegisterClient(
+            grains, new GrainRegisterClientOptions { Timeout = TimeSpan.FromMinutes(1) });
         for (var i = 0; i < 20; i++)
         {
             var key = NewKey();

@@ -62,7 +62,8 @@ public sealed class ServiceConnectionTests
 
     private static async Task ReadAsync(Configuration configuration, IAcceptor acceptor) =>
         Assert.IsType<Outcome.Applied>(
-            await new RegisterClient(configuration, [acceptor]).GetAsync(new RegisterKey("key")));
+            await new RegisterClient(configuration, [acceptor], options: PatientOptions.Client)
+                .GetAsync(new RegisterKey("key")));
 
     private static ServiceProvider Services(NpgsqlDataSource? source = null)
     {

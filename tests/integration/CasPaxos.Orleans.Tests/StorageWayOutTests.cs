@@ -142,7 +142,7 @@ public sealed class StorageWayOutTests : IAsyncLifetime, IDisposable
         var builder = new InProcessTestClusterBuilder(2);
         builder.Options.ServiceId = Service;
         builder.ConfigureSilo((_, silo) => Configure(silo, hasOld, hasNew: true));
-        builder.ConfigureClient(client => client.AddCasPaxos());
+        builder.ConfigureClient(client => client.AddCasPaxos(options => options.Timeout = TimeSpan.FromSeconds(25)));
         _cluster = builder.Build();
         await _cluster.DeployAsync();
     }

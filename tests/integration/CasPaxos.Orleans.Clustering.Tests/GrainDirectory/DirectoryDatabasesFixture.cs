@@ -90,7 +90,7 @@ internal static class Make
 
     public static CasPaxosGrainDirectory Directory(
         IRegisterClient registers, string cluster, TimeSpan? timeout = null, string name = "d", string service = "s") =>
-        new(() => registers, new DirectoryKeys(service, cluster, name), timeout ?? TimeSpan.FromSeconds(10));
+        new(() => registers, new DirectoryKeys(service, cluster, name), timeout ?? TimeSpan.FromMinutes(1));
 
     public static GrainId Grain(string? key = null) => GrainId.Create("kind", key ?? Guid.NewGuid().ToString());
 

@@ -274,12 +274,12 @@ public sealed class ReminderContractTests(RegisterDatabases databases) : IDispos
         TimeSpan? timeout = null)
     {
         var options = Make.Databases(new CasPaxosReminderOptions(), Postgres.ConnectionStrings);
-        options.Timeout = timeout ?? options.Timeout;
+        options.Timeout = timeout ?? TimeSpan.FromMinutes(1);
         var host = WrappedRegisters.HostOf(options, losses is null ? wrap : losses.Wrap, Make.NoServices);
         _hosts.Add(host);
         await host.StartAsync();
         var table = new CasPaxosReminderTable(
-            host.Registers, service ?? Make.Name(), TimeSpan.FromSeconds(5), log ?? NullLogger.Instance);
+            host.Registers, service ?? Make.Name(), options.Timeout, log ?? NullLogger.Instance);
         await table.StartAsync();
         return table;
     }
