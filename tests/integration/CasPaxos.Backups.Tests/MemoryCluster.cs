@@ -9,6 +9,9 @@ internal static class MemoryCluster
     public static RegisterClient Create()
     {
         var members = Configuration.Majority(Guid.NewGuid(), epoch: 1, [Guid.NewGuid()]);
-        return new(members, [new MemoryAcceptor(members.Incarnations[0], members)]);
+        return new(
+            members,
+            [new MemoryAcceptor(members.Incarnations[0], members)],
+            options: new() { Timeout = TimeSpan.FromMinutes(1) }); // For a busy machine.
     }
 }

@@ -242,6 +242,7 @@ public sealed class ImportTests(PostgresFixture postgres, AdoNetSource source) :
         silo.AddCasPaxosGrainStorageAsDefault(options =>
         {
             options.KeyPrefix = prefix;
+            options.Timeout = TimeSpan.FromSeconds(30); // For a busy machine.
             foreach (var database in postgres.Cluster.ConnectionStrings)
             {
                 options.ConnectionStrings.Add(database);

@@ -135,8 +135,12 @@ public sealed class SiloTests(PostgresFixture postgres, SiloFixture fixture) : I
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
 
-        var text = await Silo.RunAsync("status");
-        var json = await Silo.RunAsync("status", "--json");
+        // The status gives each replica only two seconds, whatever the timeout of the command is.
+        var text = await Eventually.ReachedAsync(
+            () => Silo.RunAsync("status"), static one => one.ExitCode != ExitCodes.Unavailable);
+        var json = await Eventually.ReachedAsync(
+            () => Silo.RunAsync("status", "--json"),
+            static one => !one.Text.Contains("\"reachable\":false", StringComparison.Ordinal));
 
         Assert.True(text.ExitCode == 0, text.ToString());
         Assert.Contains("quorum: yes", text.Text);

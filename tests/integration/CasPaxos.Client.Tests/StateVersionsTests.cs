@@ -16,7 +16,8 @@ public sealed class StateVersionsTests(PostgresFixture postgres)
     public async Task States_of_every_form_are_counted_and_the_exit_code_says_whether_an_upgrade_may_go()
     {
         Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
-        await using var cluster = await PostgresCluster.OpenAsync(postgres.Cluster.ConnectionStrings);
+        await using var cluster = await PostgresCluster.OpenAsync(
+            postgres.Cluster.ConnectionStrings, PatientOptions.Acceptors);
         var registers = new RegisterClient(
             cluster.Configuration, cluster.Acceptors, options: new() { Timeout = TimeSpan.FromMinutes(1) });
         var hashed = KeyOf("order", new string('k', 2000));

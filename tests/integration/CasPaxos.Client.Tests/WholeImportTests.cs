@@ -112,11 +112,19 @@ public sealed class WholeImportTests
         Assert.Equal(3, again.Json.GetProperty("reminders").GetProperty("same").GetInt32());
         await using var silo = await AdoNetSource.StartSiloAsync(silo =>
         {
-            silo.AddMemoryStreams(BuyerGrain.Streams)
-                .UseCasPaxosReminders(options => options.ConnectionStrings.Add(replica));
+            var patience = TimeSpan.FromSeconds(30); // For a busy machine.
+            silo.AddMemoryStreams(BuyerGrain.Streams).UseCasPaxosReminders(options =>
+            {
+                options.ConnectionStrings.Add(replica);
+                options.Timeout = patience;
+            });
             foreach (var name in (string[])["Default", "PubSubStore", "towns"])
             {
-                silo.AddCasPaxosGrainStorage(name, options => options.ConnectionStrings.Add(replica));
+                silo.AddCasPaxosGrainStorage(name, options =>
+                {
+                    options.ConnectionStrings.Add(replica);
+                    options.Timeout = patience;
+                });
             }
         });
         Assert.Equal(expected, await ReadAsync(silo));

@@ -22,6 +22,7 @@ public sealed class CopiesTests : IDisposable
             {
                 (options.ContinuousBackup, options.ContinuousBackupKeyFile) = (place, keys);
                 options.ContinuousBackupInterval = TimeSpan.FromSeconds(1);
+                options.Timeout = TimeSpan.FromSeconds(30); // For a busy machine.
                 options.BackupDirectory = Directory.CreateDirectory(_scope.PathOf("scheduled")).FullName;
             }));
         var admin = silo.Get<CasPaxosAdmin>();

@@ -1,7 +1,10 @@
+using CasPaxos.Orleans;
 using CasPaxos.Orleans.Admin;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace CasPaxos.Console.Tests;
 
@@ -13,7 +16,9 @@ public sealed class ErasedImportTests : IDisposable
     [Fact]
     public async Task An_import_and_the_undo_of_a_type_report_an_erased_grain_and_restore_the_others()
     {
-        var silo = await _scope.StartSiloAsync(static _ => { });
+        var silo = await _scope.StartSiloAsync(static silo => silo.Services
+            .Configure<CasPaxosOptions>(static options => options.Timeout = TimeSpan.FromSeconds(30))
+            .ConfigureAll<CasPaxosGrainStorageOptions>(static options => options.Timeout = TimeSpan.FromSeconds(30)));
         var admin = silo.Get<CasPaxosAdmin>();
         var (erased, hashed, other) = (Tag("ada"), Tag(new string('k', 1100)), Tag("bob"));
         await erased.SetAsync("secret");

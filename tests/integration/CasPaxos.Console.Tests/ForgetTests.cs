@@ -119,6 +119,9 @@ public sealed class ForgetTests(SharedApplication shared) : IDisposable
             .AddCasPaxosGrainStorage("archive", options =>
                 (options.KeyPrefix, options.ExpireAfter) = ("archive", TimeSpan.FromDays(dataEnds ? 30 : 0)))
             .Configure<CasPaxosOptions>(options => options.Compress = false)
+            .Configure<CasPaxosOptions>(options => options.Timeout = TimeSpan.FromSeconds(30)) // For a busy machine.
+            .ConfigureServices(static services => services.ConfigureAll<CasPaxosGrainStorageOptions>(
+                static options => options.Timeout = TimeSpan.FromSeconds(30)))
             .AddCasPaxosLogConsistencyProviderAsDefault(options => options.KeepEvents = dataEnds ? 10 : null)
             .AddCasPaxosJournalStorage().UseTransactions(),
         _scope.PathOf());

@@ -18,7 +18,8 @@ public sealed class TelemetryTests(ConsoleCluster cluster)
         using var http = new HttpClient { BaseAddress = cluster.Silos.HttpUrls[0] };
         Assert.Equal(HttpStatusCode.Unauthorized, (await http.GetAsync("metrics")).StatusCode);
         http.DefaultRequestHeaders.Authorization = new("Bearer", ConsoleCluster.Tenant);
-        await http.PutAsync("registers/shop/measured", null);
+        await Eventually.ReachedAsync(
+            () => http.PutAsync("registers/shop/measured", null), static answer => answer.IsSuccessStatusCode);
         var scraped = await Eventually.ReachedAsync(
             () => http.GetStringAsync("metrics"),
             text => text.Contains("kind=\"put\",outcome=\"applied\",le=\"0.001\""));

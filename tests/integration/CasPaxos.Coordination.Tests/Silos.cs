@@ -3,12 +3,13 @@ using CasPaxos.Orleans.Tests;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 
 namespace CasPaxos.Coordination.Tests;
 
 /// <summary>Three silos without periodic reads, so that only notices can wake their watches.</summary>
-public sealed class Silos : ServiceCluster
+public sealed class Silos : ServiceCluster, IAsyncLifetime
 {
     public Silos() => ConfigureSilo = silo => Set(silo, TimeSpan.FromDays(1))
         .AddMemoryStreams("leased", streams =>
@@ -17,6 +18,16 @@ public sealed class Silos : ServiceCluster
             streams.ConfigurePartitioning(3);
             streams.UseLeaseBasedQueueBalancer();
         });
+
+    /// <summary>Gives the client the same long timeout as the silos. It reads its options at every call.</summary>
+    async Task IAsyncLifetime.InitializeAsync()
+    {
+        await InitializeAsync();
+        if (PostgresBinaries.SkipReason is null)
+        {
+            Get<IOptions<GrainRegisterClientOptions>>(-1).Value.Timeout = TimeSpan.FromMinutes(1);
+        }
+    }
 
     /// <summary>Returns a service of a silo, or of the client for -1.</summary>
     public T Get<T>(int silo)

@@ -14,7 +14,8 @@ internal sealed class ProxiedCluster : IAsyncDisposable
     {
         _opened = opened;
         Proxies = proxies;
-        Client = new RegisterClient(opened.Configuration, opened.Acceptors);
+        Client = new RegisterClient(
+            opened.Configuration, opened.Acceptors, options: new() { Timeout = TimeSpan.FromMinutes(1) });
     }
 
     public TcpProxy[] Proxies { get; }
@@ -29,7 +30,7 @@ internal sealed class ProxiedCluster : IAsyncDisposable
             .. cluster.ConnectionStrings.Select((connectionString, slot) =>
                 new NpgsqlConnectionStringBuilder(connectionString) { Port = proxies[slot].Port }.ConnectionString),
         ];
-        var opened = await PostgresCluster.OpenAsync(connectionStrings);
+        var opened = await PostgresCluster.OpenAsync(connectionStrings, PatientOptions.Acceptors);
         return new ProxiedCluster(opened, proxies);
     }
 

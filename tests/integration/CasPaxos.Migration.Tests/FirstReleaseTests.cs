@@ -1,5 +1,6 @@
 using CasPaxos.Postgres;
 using CasPaxos.Registers;
+using CasPaxos.Testing;
 using Npgsql;
 
 namespace CasPaxos.Migration.Tests;
@@ -20,7 +21,8 @@ public sealed class FirstReleaseTests(SampleServer samples)
             "floor_proposer FROM caspaxos.identity) FROM caspaxos.register WHERE key BETWEEN 'a' AND 'q'";
         var before = await Task.WhenAll(Sample.Slots.Select(slot => sample.ExecuteAsync(slot, ballots)));
         var refused = await Assert.ThrowsAsync<PostgresClusterException>(
-            () => PostgresCluster.OpenAsync([.. Sample.Slots.Select(ofSilos.ConnectionString)]));
+            () => PostgresCluster.OpenAsync(
+                [.. Sample.Slots.Select(ofSilos.ConnectionString)], PatientOptions.Acceptors));
 
         (await sample.RunAsync("migrate")).Ends(0, "Reminders moved: 3.");
 

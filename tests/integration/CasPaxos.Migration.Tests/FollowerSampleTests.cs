@@ -22,7 +22,8 @@ public sealed class FollowerSampleTests(SampleServer samples)
         var database = samples.Server.ConnectionString(await samples.LoadFollowersAsync(sample));
         await using var reports = ReportDb.Open(database);
         await using var cluster = await PostgresCluster.OpenAsync(
-            [.. Sample.Slots.Select(sample.ConnectionString)], new() { AllowSharedServer = true });
+            [.. Sample.Slots.Select(sample.ConnectionString)],
+            PatientOptions.Acceptors with { AllowSharedServer = true });
         var notices = UndoNotices.In(new RegisterClient(
             cluster.Configuration, cluster.Acceptors, options: new() { Timeout = TimeSpan.FromSeconds(30) }));
         var mapped = new ConcurrentQueue<string>();

@@ -167,7 +167,8 @@ public sealed class LaterReleaseTests(SampleServer samples)
     private static async Task HasCoordinationAsync(Sample sample)
     {
         await using var cluster = await PostgresCluster.OpenAsync(
-            [.. Sample.Slots.Select(sample.ConnectionString)], new() { AllowSharedServer = true });
+            [.. Sample.Slots.Select(sample.ConnectionString)],
+            PatientOptions.Acceptors with { AllowSharedServer = true });
         await HasCoordinationAsync(new RegisterClient(
             cluster.Configuration, cluster.Acceptors, options: new() { Timeout = TimeSpan.FromSeconds(30) }));
     }

@@ -44,7 +44,7 @@ internal sealed class SampleSilo(TestScope scope, IHost host, Dictionary<string,
             options.Nodes.Add(options.Node = node);
             options.ClusterSecrets.Add(Secret);
             (options.DataDirectory, options.AllowAnyFileSystem) = (dataDirectory, true);
-        }));
+        }).Configure<Orleans.CasPaxosOptions>(static options => options.Timeout = Patience));
 
     private static void Configure(ISiloBuilder silo, string[] databases, int natives, TestScope scope)
     {

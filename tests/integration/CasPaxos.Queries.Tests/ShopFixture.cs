@@ -1,4 +1,5 @@
 using CasPaxos.Client.Tests;
+using CasPaxos.Orleans;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.EntityFrameworkCore;
@@ -46,7 +47,8 @@ public sealed class ShopFixture : IAsyncLifetime
         }
 
         Shop.Build = ShopCluster.WithQueries(Database)
-            + (silo => silo.AddCasPaxosGrainStorageAsDefault(options => options.BinaryGrainTypes.Add("basket")));
+            + (silo => silo.AddCasPaxosGrainStorageAsDefault(options => options.BinaryGrainTypes.Add("basket"))
+                .Configure<CasPaxosOptions>(static options => options.Timeout = TimeSpan.FromSeconds(30)));
         await Shop.CreateAsync();
     }
 

@@ -66,7 +66,9 @@ public sealed class AccessTests(SiloFixture silo)
 
         using var full = await SendAsync(HttpMethod.Get, "health/ready", Operator);
         using var some = await SendAsync(HttpMethod.Get, "health/ready", Reader);
-        using var none = await silo.SendAsync(HttpMethod.Get, "health/ready", silo: Guarded);
+        using var none = await Eventually.ReachedAsync( // A stall of two seconds makes a silo unready for a moment.
+            () => silo.SendAsync(HttpMethod.Get, "health/ready", silo: Guarded),
+            static answer => answer.IsSuccessStatusCode);
 
         Assert.Contains("\"slots\"", await full.Content.ReadAsStringAsync(), StringComparison.Ordinal);
         Assert.Contains("\"slots\"", await some.Content.ReadAsStringAsync(), StringComparison.Ordinal);

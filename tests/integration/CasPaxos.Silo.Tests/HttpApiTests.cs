@@ -8,6 +8,8 @@ namespace CasPaxos.Silo.Tests;
 [Collection(SiloCollection.Name)]
 public sealed class HttpApiTests(SiloFixture silo)
 {
+    // For silo 2, which has rules. Tests that need another silo take that one, because silo 1 has a short timeout.
+    private static readonly (string, string) Admin = ("Authorization", $"Bearer {SiloFixture.Token}");
     private static int _keys;
 
     [SkippableFact]
@@ -18,7 +20,7 @@ public sealed class HttpApiTests(SiloFixture silo)
 
         using var absent = await silo.SendAsync(HttpMethod.Get, path);
         using var created = await silo.SendAsync(HttpMethod.Put, path, [1, 0, 255]);
-        using var read = await silo.SendAsync(HttpMethod.Get, path, silo: 1);
+        using var read = await silo.SendAsync(HttpMethod.Get, path, silo: 2, headers: Admin);
         using var head = await silo.SendAsync(HttpMethod.Head, path);
         using var overwritten = await silo.SendAsync(HttpMethod.Put, path, []);
         using var empty = await silo.SendAsync(HttpMethod.Get, path);
@@ -49,7 +51,7 @@ public sealed class HttpApiTests(SiloFixture silo)
         var old = SiloFixture.ETagOf(created);
 
         using var swapped = await silo.SendAsync(HttpMethod.Put, path, [2], headers: ("If-Match", old));
-        using var refused = await silo.SendAsync(HttpMethod.Put, path, [3], silo: 1, ("If-Match", old));
+        using var refused = await silo.SendAsync(HttpMethod.Put, path, [3], silo: 2, Admin, ("If-Match", old));
         using var undeleted = await silo.SendAsync(HttpMethod.Delete, path, headers: ("If-Match", old));
         using var onAbsent = await silo.SendAsync(HttpMethod.Put, NewPath(), [1], headers: ("If-Match", old));
         using var absentDelete = await silo.SendAsync(HttpMethod.Delete, NewPath(), headers: ("If-Match", old));
@@ -101,7 +103,7 @@ public sealed class HttpApiTests(SiloFixture silo)
 
         using var absent = await silo.SendAsync(HttpMethod.Get, path + "?read=sealed");
         using var created = await silo.SendAsync(HttpMethod.Put, path, [7]);
-        using var read = await silo.SendAsync(HttpMethod.Get, path + "?read=sealed", silo: 1);
+        using var read = await silo.SendAsync(HttpMethod.Get, path + "?read=sealed", silo: 2, headers: Admin);
         using var head = await silo.SendAsync(HttpMethod.Head, path + "?read=sealed");
         using var wrong = await silo.SendAsync(HttpMethod.Get, path + "?read=seeled");
         using var twice = await silo.SendAsync(HttpMethod.Get, path + "?read=sealed&read=sealed");
@@ -163,7 +165,7 @@ public sealed class HttpApiTests(SiloFixture silo)
         var path = NewPath();
 
         using var first = await silo.SendAsync(HttpMethod.Post, path + "/increment");
-        using var second = await silo.SendAsync(HttpMethod.Post, path + "/increment?by=-42", silo: 1);
+        using var second = await silo.SendAsync(HttpMethod.Post, path + "/increment?by=-42", silo: 2, headers: Admin);
         using var appended = await silo.SendAsync(HttpMethod.Post, path + "/append", "x"u8.ToArray());
         using var noNumber = await silo.SendAsync(HttpMethod.Post, path + "/increment");
         using var tooLarge = await silo.SendAsync(
@@ -192,8 +194,8 @@ public sealed class HttpApiTests(SiloFixture silo)
             [("Operation-Id", id), ("Operation-Since", SiloFixture.HeaderOf(position, "Operation-Since"))];
 
         using var first = await silo.SendAsync(HttpMethod.Post, path + "/increment", headers: headers);
-        using var between = await silo.SendAsync(HttpMethod.Post, path + "/increment?by=10", silo: 1);
-        using var again = await silo.SendAsync(HttpMethod.Post, path + "/increment", null, 1, headers);
+        using var between = await silo.SendAsync(HttpMethod.Post, path + "/increment?by=10", silo: 2, headers: Admin);
+        using var again = await silo.SendAsync(HttpMethod.Post, path + "/increment", null, 2, [Admin, .. headers]);
         using var sinceAlone = await silo.SendAsync(
             HttpMethod.Post, path + "/increment", headers: ("Operation-Since", "absent"));
         using var wrongId = await silo.SendAsync(
@@ -276,7 +278,7 @@ public sealed class HttpApiTests(SiloFixture silo)
             Assert.Equal(HttpStatusCode.Created, put.StatusCode);
         }
 
-        using var slashes = await silo.SendAsync(HttpMethod.Get, $"registers/{prefix}a/b", silo: 1);
+        using var slashes = await silo.SendAsync(HttpMethod.Get, $"registers/{prefix}a/b", silo: 2, headers: Admin);
         Assert.Equal("a/b", await slashes.Content.ReadAsStringAsync());
         var (listed, _) = await ListAsync($"?prefix={prefix}");
         Assert.Equal(keys.Order(StringComparer.Ordinal), listed.Select(key => key[prefix.Length..]));

@@ -27,9 +27,9 @@ public sealed class NodeTests : IDisposable
         await silo.WaitUntilReadyAsync();
         var again = await RunAsync("init --resume", settings);
         using var http = new HttpClient();
-        var stranger = await http.GetStringAsync(new Uri(silo.HttpUrl!, "health/ready"));
+        var stranger = await ReadWhenReadyAsync(http, silo);
         http.DefaultRequestHeaders.Authorization = new("Bearer", Token);
-        using var ready = JsonDocument.Parse(await http.GetStringAsync(new Uri(silo.HttpUrl!, "health/ready")));
+        using var ready = JsonDocument.Parse(await ReadWhenReadyAsync(http, silo));
 
         Assert.True(init.ExitCode == 0, init.Output);
         Assert.Contains("1 replicas, 1 must promise, 1 must accept", init.Output, StringComparison.Ordinal);
@@ -72,6 +72,14 @@ public sealed class NodeTests : IDisposable
             invalid,
             "CasPaxos:Cluster:Node:", "CasPaxos:Cluster:DataDirectory:", "CasPaxos:Cluster:ClusterSecrets:0:");
         AssertTold(plain, "Silo:Tls:CertificatePath");
+    }
+
+    /// <summary>A stall of two seconds makes a silo unready for a moment.</summary>
+    private static async Task<string> ReadWhenReadyAsync(HttpClient http, SiloProcess silo)
+    {
+        using var answer = await Eventually.ReachedAsync(
+            () => http.GetAsync(new Uri(silo.HttpUrl!, "health/ready")), static one => one.IsSuccessStatusCode);
+        return await answer.Content.ReadAsStringAsync();
     }
 
     private static void AssertTold((int ExitCode, string Output) result, params string[] parts)

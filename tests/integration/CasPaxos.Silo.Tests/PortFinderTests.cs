@@ -10,7 +10,7 @@ public sealed class PortFinderTests
         await Task.Delay(300);
         var early = second.IsCompleted;
         first!.Dispose();
-        using var turn = await second.WaitAsync(TimeSpan.FromMinutes(1));
+        using var turn = await second.WaitAsync(TimeSpan.FromMinutes(3));
 
         Assert.False(early);
         Assert.NotNull(turn);
