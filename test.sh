@@ -251,8 +251,8 @@ precompile() {
 }
 
 run_suite() {
-    local settings=(xUnit.DiagnosticMessages=true xUnit.LongRunningTestSeconds=300) # Names a test that hangs.
-    [ "$mode" != timing ] || settings+=(xUnit.ParallelizeTestCollections=false)
+    local settings=(-noLogo -noColor -printMaxStringLength 300 -longRunning 300) # The last names a test that hangs.
+    [ "$mode" != timing ] || settings+=(-parallelMode none)
     local binaries=${folders[$1]}/$built
 
     # These suites mostly start silos, which end before optimized code repays its compilation. So .NET waits with
@@ -260,8 +260,8 @@ run_suite() {
     if [[ $mode != timing && $1 =~ \.(Backups|Console|Docs|EndToEnd|Fault|Packages|Silo)\. ]]; then
         export DOTNET_TC_CallCountingDelayMs=1388
     fi
-    run "$1" "$binaries" dotnet test "$binaries/$1.dll" --filter "$filter" --results-directory "$results" \
-        --logger "trx;LogFileName=$1.trx" -- "${settings[@]}"
+    run "$1" "$binaries" dotnet "$binaries/$1.dll" -result-trx "$results/$1.trx" -filterVSTest "$filter" \
+        "${settings[@]}"
 }
 
 run_program() {

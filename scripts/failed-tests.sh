@@ -4,7 +4,7 @@
 #   scripts/failed-tests.sh FILE.trx [OUTCOME]      with NotExecuted: the skipped tests, and their reasons
 set -euo pipefail
 
-awk -v outcomes="${2:-Failed|Error|Timeout|Aborted}" '
+sed 's/></>\n</g' "$1" | awk -v outcomes="${2:-Failed|Error|Timeout|Aborted}" '
     /<UnitTestResult / {
         failed = $0 ~ "outcome=\"(" outcomes ")\""
         if (failed) {
@@ -24,4 +24,4 @@ awk -v outcomes="${2:-Failed|Error|Timeout|Aborted}" '
     }
     /<\/(Message|StackTrace)>/ { inside = 0 }
     /<\/Results>/ { failed = 0 }
-' "$1" | sed -e 's/&lt;/</g' -e 's/&gt;/>/g' -e 's/&quot;/"/g' -e "s/&apos;/'/g" -e 's/&#xD;//g' -e 's/&amp;/\&/g'
+' | sed -e 's/&lt;/</g' -e 's/&gt;/>/g' -e 's/&quot;/"/g' -e "s/&apos;/'/g" -e 's/&#xD;//g' -e 's/&amp;/\&/g'

@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using CasPaxos.Testing;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.Fault.Tests;
 
@@ -8,11 +7,11 @@ namespace CasPaxos.Orleans.Fault.Tests;
 [Collection(FaultCollection.Name)]
 public sealed class AdoNetDemoTests(ITestOutputHelper output)
 {
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Replicas_of_two_products_lose_nothing_through_faults_a_replacement_and_a_restore()
     {
-        Skip.If(ReplicaServer.SkipReason is not null, ReplicaServer.SkipReason);
+        Skip.For(ReplicaServer.SkipReason);
         await using var scope = new TestScope();
         var demo = scope.AddClient(
             new LoggedProcess(

@@ -1,5 +1,4 @@
 using CasPaxos.Orleans.Testing;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.Fault.Tests;
 
@@ -10,7 +9,7 @@ namespace CasPaxos.Orleans.Fault.Tests;
 public sealed class DatabaseFaultTests(FaultCluster cluster, ITestOutputHelper output)
 {
     /// <summary>The server of slot 0 also stores the membership of the silos.</summary>
-    [SkippableFact]
+    [Fact]
     public async Task A_server_is_killed_with_9_and_started_again()
     {
         await cluster.HealAsync();
@@ -27,7 +26,7 @@ public sealed class DatabaseFaultTests(FaultCluster cluster, ITestOutputHelper o
         run.AssertGood();
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_server_is_paused_and_goes_on()
     {
         await cluster.HealAsync();

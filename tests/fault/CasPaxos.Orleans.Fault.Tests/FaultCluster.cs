@@ -2,7 +2,7 @@ using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 
 // The tests measure time, so only one cluster runs at a time.
-[assembly: CollectionBehavior(DisableTestParallelization = true)]
+[assembly: Xunit.v3.Parallelization(Mode = Xunit.Sdk.ParallelMode.None)]
 
 namespace CasPaxos.Orleans.Fault.Tests;
 
@@ -26,7 +26,7 @@ public sealed class FaultCluster : IAsyncLifetime
 
     public SiloProcessCluster Silos => _silos!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (PostgresBinaries.SkipReason is null)
         {
@@ -36,7 +36,7 @@ public sealed class FaultCluster : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_silos is not null)
         {
@@ -54,7 +54,7 @@ public sealed class FaultCluster : IAsyncLifetime
     /// </summary>
     public async Task HealAsync()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         foreach (var server in Postgres.Servers.Where(server => !server.IsRunning))
         {
             await server.RestartAsync();

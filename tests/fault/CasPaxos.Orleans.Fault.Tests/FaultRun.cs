@@ -2,7 +2,6 @@ using CasPaxos.Checker;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using CasPaxos.Testing.Load;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.Fault.Tests;
 

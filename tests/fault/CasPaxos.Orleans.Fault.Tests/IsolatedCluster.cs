@@ -28,7 +28,7 @@ public sealed class IsolatedCluster : IAsyncLifetime
     /// <summary>The connection of a silo to the database of a slot.</summary>
     public TcpProxy Way(int silo, int slot) => _proxies[(silo * Size) + slot];
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (PostgresBinaries.SkipReason is not null)
         {
@@ -54,7 +54,7 @@ public sealed class IsolatedCluster : IAsyncLifetime
         });
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_silos is not null)
         {
@@ -80,7 +80,7 @@ public sealed class IsolatedCluster : IAsyncLifetime
     /// <summary>Waits until every silo sees all silos, and all acceptors are on their own silos.</summary>
     public Task HealAsync()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         return Silos.HealAsync();
     }
 

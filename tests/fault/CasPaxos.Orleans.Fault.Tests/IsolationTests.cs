@@ -1,6 +1,5 @@
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.Fault.Tests;
 
@@ -11,7 +10,7 @@ public sealed class IsolationTests(IsolatedCluster cluster, ITestOutputHelper ou
 {
     private static readonly TimeSpan Slowness = TimeSpan.FromMilliseconds(300);
 
-    [SkippableFact]
+    [Fact]
     public async Task One_slow_database_slows_nobody_down()
     {
         await cluster.HealAsync();
@@ -30,7 +29,7 @@ public sealed class IsolationTests(IsolatedCluster cluster, ITestOutputHelper ou
         Timing.RequireBelow(TimeSpan.FromMilliseconds(during), Slowness, "The median operation");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_silo_cut_off_from_its_database_serves_through_the_others()
     {
         await cluster.HealAsync();
@@ -47,11 +46,11 @@ public sealed class IsolationTests(IsolatedCluster cluster, ITestOutputHelper ou
         run.AssertGood();
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_silo_cut_off_from_the_others_and_not_from_its_database_does_no_harm()
     {
         await cluster.HealAsync();
-        Skip.If(cluster.NetworkSkipReason is not null, cluster.NetworkSkipReason);
+        Skip.For(cluster.NetworkSkipReason);
         await using var clients = await SiloClients.OfEachAsync(cluster.Silos, 0, 1);
         await using var victims = await SiloClients.OfEachAsync(cluster.Silos, 2);
         var run = new FaultRun(output, clients.Registers, seed: 72, victims.Registers);

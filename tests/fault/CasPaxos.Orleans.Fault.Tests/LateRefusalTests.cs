@@ -19,11 +19,11 @@ public sealed class LateRefusalTests
         add rule ip windows received tcp flags rst tcp dport @deaf drop
         """;
 
-    [SkippableFact]
+    [Fact]
     public async Task A_crashed_silo_is_evicted_for_its_refusals()
     {
         var skipReason = await SiloNetwork.SkipReasonAsync() ?? (File.Exists("/usr/sbin/nft") ? null : "No nftables.");
-        Skip.If(skipReason is not null, skipReason);
+        Skip.For(skipReason);
         await using var network = await SiloNetwork.CreateAsync(3);
         await using var cluster = await SiloProcessCluster.StartNodesAsync(new SiloProcessClusterOptions
         {

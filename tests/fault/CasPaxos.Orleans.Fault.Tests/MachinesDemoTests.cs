@@ -1,6 +1,5 @@
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.Fault.Tests;
 
@@ -8,12 +7,12 @@ namespace CasPaxos.Orleans.Fault.Tests;
 [Collection(FaultCollection.Name)]
 public sealed class MachinesDemoTests(ITestOutputHelper output)
 {
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task An_application_from_the_packages_keeps_its_data_on_three_machines()
     {
         var reason = await SiloNetwork.SkipReasonAsync();
-        Skip.If(reason is not null, reason);
+        Skip.For(reason);
 
         var (exitCode, printed) = await RunAsync("--machines");
 
@@ -21,13 +20,13 @@ public sealed class MachinesDemoTests(ITestOutputHelper output)
         Assert.Contains("30 baskets have apples, pears, plums and their wishes", printed, StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     [Trait("Category", "Campaign")]
     public async Task An_application_from_the_packages_grows_to_nine_machines_and_back()
     {
         var reason = await SiloNetwork.SkipReasonAsync();
-        Skip.If(reason is not null, reason);
+        Skip.For(reason);
 
         var (exitCode, printed) = await RunAsync("--grow");
 
@@ -35,13 +34,13 @@ public sealed class MachinesDemoTests(ITestOutputHelper output)
         Assert.Matches("( +50>33%){6}( +0>33%){3}", printed);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     [Trait("Category", "Campaign")]
     public async Task An_application_from_the_packages_loses_one_of_three_regions_without_harm_to_the_others()
     {
         var reason = await SiloNetwork.SkipReasonAsync();
-        Skip.If(reason is not null, reason);
+        Skip.For(reason);
 
         var (exitCode, printed) = await RunAsync("--regions");
 

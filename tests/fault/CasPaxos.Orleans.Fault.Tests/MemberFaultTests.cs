@@ -1,6 +1,5 @@
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.Fault.Tests;
 
@@ -39,10 +38,10 @@ public sealed class MemberFaultTests(ITestOutputHelper output)
     }
 
     /// <summary>A part of the campaign. It does not judge the gaps, which depend on the machine.</summary>
-    [SkippableFact]
+    [Fact]
     public async Task A_lost_slot_stays_a_member_until_it_is_replaced_and_grain_states_and_reminders_survive() // T-M6
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var campaign = Path.Combine(AppContext.BaseDirectory, "CasPaxos.Orleans.Chaos.dll");
 
         await using var run = new LoggedProcess(

@@ -23,7 +23,7 @@ public sealed class NodeFaultCluster : IAsyncLifetime
 
     public NodeDisk Disk => _disk!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _skipReason = await SiloNetwork.SkipReasonAsync() ?? await NodeDisk.SkipReasonAsync();
         if (_skipReason is not null)
@@ -42,7 +42,7 @@ public sealed class NodeFaultCluster : IAsyncLifetime
         });
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_silos is not null)
         {
@@ -63,7 +63,7 @@ public sealed class NodeFaultCluster : IAsyncLifetime
     /// <summary>Waits until every silo sees all silos, and all acceptors are on their own silos.</summary>
     public Task HealAsync()
     {
-        Skip.If(_skipReason is not null, _skipReason);
+        Skip.For(_skipReason);
         return Silos.HealAsync();
     }
 

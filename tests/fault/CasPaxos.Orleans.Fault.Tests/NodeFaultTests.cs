@@ -1,6 +1,5 @@
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.Fault.Tests;
 
@@ -12,19 +11,19 @@ public sealed class NodeFaultTests(NodeFaultCluster cluster, ITestOutputHelper o
 {
     private const int Victim = NodeFaultCluster.Victim;
 
-    [SkippableFact]
+    [Fact]
     public Task A_node_with_a_full_disk_is_not_missed_and_serves_again_when_there_is_room() => IsNotMissedAsync(
         seed: 80,
         run => run.StepAsync("the disk of node 2 full", cluster.Disk.FillAsync, 4000),
         run => run.StepAsync("room again", cluster.Disk.EmptyAsync, 2000));
 
-    [SkippableFact]
+    [Fact]
     public Task A_node_whose_disk_hangs_is_not_missed_and_serves_again_when_it_answers() => IsNotMissedAsync(
         seed: 81,
         run => run.StepAsync("the disk of node 2 hangs", cluster.Disk.FreezeAsync, 5000),
         run => run.StepAsync("it answers again", cluster.Disk.ThawAsync, 2000));
 
-    [SkippableFact]
+    [Fact]
     public async Task A_node_cut_off_from_the_others_does_no_harm()
     {
         await cluster.HealAsync();

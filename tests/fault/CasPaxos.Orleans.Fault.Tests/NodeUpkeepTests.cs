@@ -42,7 +42,7 @@ public sealed class NodeUpkeepTests
         Assert.Contains("already made", repeated);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_change_is_refused_or_waits_while_the_disk_of_the_new_node_lacks_room() // Rule M18
     {
         await using var disk = await NewDiskAsync();
@@ -65,7 +65,7 @@ public sealed class NodeUpkeepTests
         Assert.Matches(@"disk of replica 3 .* has (29|30) MiB free", stopped);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_import_is_refused_or_stops_while_a_disk_lacks_room() // Rule M18
     {
         await using var disk = await NewDiskAsync();
@@ -85,7 +85,7 @@ public sealed class NodeUpkeepTests
         await nodes.RunAsync($"import {file} --prefix kept/99");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_node_whose_volume_is_not_mounted_is_filled_only_with_consent() // Rule M19
     {
         await using var disk = await NewDiskAsync();
@@ -112,7 +112,7 @@ public sealed class NodeUpkeepTests
     private static async Task<NodeDisk> NewDiskAsync()
     {
         var reason = await NodeDisk.SkipReasonAsync();
-        Skip.If(reason is not null, reason);
+        Skip.For(reason);
         return await NodeDisk.CreateAsync();
     }
 

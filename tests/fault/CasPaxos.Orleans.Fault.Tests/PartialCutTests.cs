@@ -8,11 +8,11 @@ namespace CasPaxos.Orleans.Fault.Tests;
 [Trait("Category", "Slow")]
 public sealed class PartialCutTests
 {
-    [SkippableFact]
+    [Fact]
     public async Task Both_sides_of_a_cut_write_after_the_node_between_them_has_restarted()
     {
         var skipReason = await SiloNetwork.SkipReasonAsync();
-        Skip.If(skipReason is not null, skipReason);
+        Skip.For(skipReason);
         await using var network = await SiloNetwork.CreateAsync(3);
         await using var cluster = await SiloProcessCluster.StartNodesAsync(new SiloProcessClusterOptions
         {

@@ -1,6 +1,5 @@
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.Fault.Tests;
 
@@ -12,7 +11,7 @@ namespace CasPaxos.Orleans.Fault.Tests;
 [Trait("Category", "Slow")]
 public sealed class SiloFaultTests(FaultCluster cluster, ITestOutputHelper output)
 {
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Timing")]
     public async Task A_silo_is_killed_with_9_and_started_again()
     {
@@ -29,7 +28,7 @@ public sealed class SiloFaultTests(FaultCluster cluster, ITestOutputHelper outpu
         run.AssertGood();
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Clients_of_all_silos_do_not_notice_that_one_is_killed()
     {
         await cluster.HealAsync();
@@ -46,7 +45,7 @@ public sealed class SiloFaultTests(FaultCluster cluster, ITestOutputHelper outpu
         run.AssertLinearizable();
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Timing")]
     public async Task A_silo_that_stands_still_until_it_is_declared_dead_does_no_harm_when_it_goes_on()
     {
@@ -76,7 +75,7 @@ public sealed class SiloFaultTests(FaultCluster cluster, ITestOutputHelper outpu
         run.AssertGood();
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task All_silos_are_killed_and_started_again_and_nothing_acknowledged_is_lost()
     {
         await cluster.HealAsync();
@@ -93,7 +92,7 @@ public sealed class SiloFaultTests(FaultCluster cluster, ITestOutputHelper outpu
         run.AssertLinearizable();
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task All_silos_are_stopped_in_order_one_after_the_other_and_started_again()
     {
         await cluster.HealAsync();

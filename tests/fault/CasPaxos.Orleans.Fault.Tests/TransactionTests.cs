@@ -1,6 +1,5 @@
 using CasPaxos.Orleans.Transactions;
 using CasPaxos.Testing;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.Fault.Tests;
 
@@ -12,13 +11,13 @@ namespace CasPaxos.Orleans.Fault.Tests;
 [Trait("Category", "Slow")]
 public sealed class TransactionTests(ITestOutputHelper output)
 {
-    [SkippableTheory]
+    [Theory]
     [InlineData(CampaignStore.Postgres)]
     [InlineData(CampaignStore.Embedded)]
     public async Task Transactions_are_atomic_over_three_kills_of_silos(CampaignStore store)
     {
         var reason = store == CampaignStore.Postgres ? PostgresBinaries.SkipReason : null;
-        Skip.If(reason is not null, reason);
+        Skip.For(reason);
 
         var result = await RecoveryCampaign.RunAsync(recoveries: 3, seed: 1, output.WriteLine, store);
 

@@ -1,7 +1,6 @@
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.Fault.Tests;
 
@@ -14,11 +13,11 @@ public sealed class WeightFaultTests(ITestOutputHelper output)
         ["CasPaxos:Cluster:ReplaceAfter"] = "01:00:00",
     };
 
-    [SkippableFact]
+    [Fact]
     public async Task The_heavier_zone_goes_on_during_a_cut_and_the_weights_then_change_to_the_other_one()
     {
         var skipReason = await SiloNetwork.SkipReasonAsync();
-        Skip.If(skipReason is not null, skipReason);
+        Skip.For(skipReason);
         await using var network = await SiloNetwork.CreateAsync(4);
         await using var nodes = new GrowingNodes(4, Settings, network) { ZoneOf = ZoneOf };
         await nodes.CreateAsync(4, "init --weights 2,1,1,1 --accept-risk");

@@ -1,5 +1,4 @@
 using CasPaxos.Testing;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.Fault.Tests;
 
@@ -7,11 +6,11 @@ namespace CasPaxos.Orleans.Fault.Tests;
 [Collection(FaultCollection.Name)]
 public sealed class WindowsDemoTests(ITestOutputHelper output)
 {
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task The_demo_loses_nothing_through_a_kill_and_a_replaced_file()
     {
-        Skip.If(WindowsMachine.SkipReason is not null, WindowsMachine.SkipReason);
+        Skip.For(WindowsMachine.SkipReason);
         using var machine = new WindowsMachine();
         await machine.InstallAsync("demo", Path.Combine(AppContext.BaseDirectory, "CasPaxos.Demo.dll"));
 

@@ -12,9 +12,9 @@ public abstract class DatabaseServer : IAsyncLifetime
     /// <summary>Creates an empty database, and returns its connection string with the invariant.</summary>
     public abstract Task<string> NewDatabaseAsync();
 
-    public abstract Task InitializeAsync();
+    public abstract ValueTask InitializeAsync();
 
-    public virtual Task DisposeAsync() => Scope.DisposeAsync().AsTask();
+    public virtual ValueTask DisposeAsync() => Scope.DisposeAsync();
 
     public static string NameOf(string connectionString) => OldestDrivers.Use(
         connectionString, static text => (string)new DbConnectionStringBuilder { ConnectionString = text }["Database"]);
@@ -30,8 +30,8 @@ public class MariaDb : DatabaseServer
     {
         get
         {
-            Skip.If(_server is null, SkipReason);
-            return _server;
+            Skip.For(SkipReason);
+            return _server!;
         }
     }
 
@@ -39,7 +39,7 @@ public class MariaDb : DatabaseServer
 
     public override Task<string> NewDatabaseAsync() => Server.CreateReplicaAsync(NewName());
 
-    public override async Task InitializeAsync() =>
+    public override async ValueTask InitializeAsync() =>
         _server = SkipReason is null ? Scope.AddServer(await StartAsync()) : null;
 
     protected virtual Task<MariaDbServer> StartAsync() => MariaDbServer.StartAsync();
@@ -89,7 +89,7 @@ public sealed class NamedSqlServer : DatabaseServer
 
     public override async Task<string> NewDatabaseAsync()
     {
-        Skip.If(string.IsNullOrEmpty(_server), $"No SQL Server is named in {Variable}.");
+        Assert.SkipWhen(string.IsNullOrEmpty(_server), $"No SQL Server is named in {Variable}.");
         var name = NewName();
         await ExecuteAsync($"CREATE DATABASE {name}");
         Scope.AddServer(name, own => ExecuteAsync(
@@ -98,7 +98,7 @@ public sealed class NamedSqlServer : DatabaseServer
         return $"Invariant=Microsoft.Data.SqlClient;{_server};Database={name}";
     }
 
-    public override Task InitializeAsync() => Task.CompletedTask;
+    public override ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
     private async Task ExecuteAsync(string sql)
     {

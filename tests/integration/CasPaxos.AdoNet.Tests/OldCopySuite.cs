@@ -19,7 +19,7 @@ public abstract class OldCopySuite(MariaDb shared) : IDisposable
         GC.SuppressFinalize(this);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_dump_that_is_loaded_into_the_running_server_ends_the_replica(bool dropsTables)
@@ -41,7 +41,7 @@ public abstract class OldCopySuite(MariaDb shared) : IDisposable
         await RequireEndedAsync(await _scope.OpenAsync(databases));
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("TRUNCATE TABLE caspaxos_register", "emptied")]
     [InlineData("UPDATE caspaxos_register SET stamp = stamp - 1", "different times")]
     public async Task A_table_of_registers_that_does_not_belong_to_its_head_is_refused(string sql, string reason)
@@ -55,7 +55,7 @@ public abstract class OldCopySuite(MariaDb shared) : IDisposable
         Assert.Matches($"{reason}|wiped", await Replicas.RefusalOfAsync(cluster.AcceptorOf().ReadAsync("a")));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_write_without_a_read_is_not_confirmed_by_a_table_that_was_emptied()
     {
         var (databases, cluster) = await NewClusterAsync(shared.Server);
@@ -66,7 +66,7 @@ public abstract class OldCopySuite(MariaDb shared) : IDisposable
         await Replicas.RefusalOfAsync(cluster.AcceptorOf().AcceptAsync("a", B(2), "v"));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_restarted_replica_serves_while_another_one_is_frozen_however_long_a_connection_may_take()
     {
@@ -84,7 +84,7 @@ public abstract class OldCopySuite(MariaDb shared) : IDisposable
         await RequireServingAsync(cluster);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_row_that_fails_its_checksum_never_votes_again() // Rule M15
     {
         var (databases, cluster) = await NewClusterAsync(shared.Server);

@@ -20,7 +20,7 @@ public abstract class SharedServerSuite(MariaDb shared) : IDisposable
         GC.SuppressFinalize(this);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_unsafe_setting_stops_a_running_replica_at_once_and_a_start_until_it_is_corrected()
     {
         var database = await shared.NewDatabaseAsync();
@@ -45,7 +45,7 @@ public abstract class SharedServerSuite(MariaDb shared) : IDisposable
         AssertEqual(new AcceptorReply.Report(B(1), Bytes("v")), await acceptor.ReadAsync("a"));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task After_an_administrator_has_run_the_script_a_login_needs_only_to_change_rows()
     {
         var owner = await shared.NewDatabaseAsync();
@@ -64,7 +64,7 @@ public abstract class SharedServerSuite(MariaDb shared) : IDisposable
         Assert.True((await (await _scope.OpenAsync(limited)).AcceptorOf().StatusAsync(default)).Serves);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("")]
     [InlineData(";NoBackslashEscapes=true")]
     public async Task Connections_return_to_the_pool_of_the_application_as_they_were(string setting)
@@ -90,7 +90,7 @@ public abstract class SharedServerSuite(MariaDb shared) : IDisposable
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Two_replicas_on_one_server_are_refused()
     {
         var stores = Replicas.StoresOf(await shared.NewDatabaseAsync(), await shared.NewDatabaseAsync());
@@ -101,7 +101,7 @@ public abstract class SharedServerSuite(MariaDb shared) : IDisposable
         Assert.Contains("server", refusal.Message);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_connection_string_without_its_invariant_is_told_so()
     {
         var forgetful = $"Server=127.0.0.1;Port={shared.Server.Port};Database=shop;User ID=shop";

@@ -23,7 +23,7 @@ public abstract class StoreSuite(DatabaseServer server) : AcceptorSuite, IDispos
         GC.SuppressFinalize(this);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(1)]
     [InlineData(2)]
     public async Task Random_batches_and_listings_of_two_processes_equal_those_of_an_acceptor_in_memory(int seed)
@@ -51,7 +51,7 @@ public abstract class StoreSuite(DatabaseServer server) : AcceptorSuite, IDispos
             request is AcceptorRequest.Read ? Lane.Read : request is AcceptorRequest.Erase ? Lane.Erase : Lane.Write;
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_batch_above_the_size_of_a_command_is_stored_and_a_page_ends_at_its_bytes()
     {
         var acceptor = (await NewAsync()).Left;
@@ -70,7 +70,7 @@ public abstract class StoreSuite(DatabaseServer server) : AcceptorSuite, IDispos
         Assert.Equal((610, true), (heads.Rows.Count, heads.Complete));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_snapshot_keeps_its_moment_while_registers_change()
     {
         var store = await NewAsync();
@@ -87,7 +87,7 @@ public abstract class StoreSuite(DatabaseServer server) : AcceptorSuite, IDispos
         Assert.Equal(Bytes("old").ToArray(), page.Rows[0].Value.ToArray());
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_backup_that_freezes_in_its_hold_stops_no_writer_and_loses_its_snapshot()
     {
         var store = await NewAsync();
@@ -102,7 +102,7 @@ public abstract class StoreSuite(DatabaseServer server) : AcceptorSuite, IDispos
         await Replicas.RefusalOfAsync(snapshots.ReadAsync(id, after: null, limit: 10, default));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_write_inside_a_transaction_that_rolls_back_stays()
     {
         var store = await NewAsync();
@@ -115,7 +115,7 @@ public abstract class StoreSuite(DatabaseServer server) : AcceptorSuite, IDispos
         AssertEqual(new AcceptorReply.Report(B(1), Bytes("v")), await store.Right.ReadAsync("a"));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Of_concurrent_initialisations_at_most_one_succeeds_and_a_later_one_is_refused()
     {
         var database = await server.NewDatabaseAsync();

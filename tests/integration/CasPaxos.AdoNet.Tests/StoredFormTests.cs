@@ -17,7 +17,7 @@ public sealed class StoredFormTests(MariaDb server) : IClassFixture<MariaDb>
     private static readonly string HeadOfFormat1 = Encoding.UTF8.GetString(
         Convert.FromHexString(Regex.Match(Dump, "INTO `caspaxos_head` .*,0x([0-9A-F]+)").Groups[1].Value));
 
-    [SkippableFact]
+    [Fact]
     public async Task The_tables_of_format_1_open_and_take_changes()
     {
         await using var scope = new TestScope();

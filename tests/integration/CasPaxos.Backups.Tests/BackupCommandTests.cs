@@ -13,7 +13,7 @@ public sealed class BackupCommandTests : IDisposable
 
     public void Dispose() => _scope.Dispose();
 
-    [SkippableFact]
+    [Fact]
     public async Task A_backup_that_is_no_snapshot_is_kept_but_ends_with_9_unless_it_has_promised_none()
     {
         var server = await StartAsync();
@@ -29,7 +29,7 @@ public sealed class BackupCommandTests : IDisposable
         await RunAsync(0, "restore", torn, "--init", "--accept-loss");
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task With_a_key_every_file_is_encrypted_and_only_an_export_to_a_program_is_not()
     {
@@ -70,7 +70,7 @@ public sealed class BackupCommandTests : IDisposable
 
     private async Task<PostgresServer> StartAsync()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var server = _scope.AddServer(await PostgresServer.StartAsync());
         _environment["CASPAXOS_DIRECT"] = await server.CreateDatabaseAsync("shop");
         await PostgresCluster.InitializeAsync([_environment["CASPAXOS_DIRECT"]]);

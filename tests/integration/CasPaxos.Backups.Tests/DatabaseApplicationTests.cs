@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging;
 namespace CasPaxos.Backups.Tests;
 
 /// <summary>An application whose providers have databases of their own, as in their reference.</summary>
-public sealed class DatabaseApplicationTests : IAsyncLifetime, IDisposable
+public sealed class DatabaseApplicationTests : IAsyncLifetime
 {
     private readonly TemporaryFolder _folder = new("caspaxos-application-");
     private readonly RecordingLogger _log = new();
@@ -19,7 +19,7 @@ public sealed class DatabaseApplicationTests : IAsyncLifetime, IDisposable
 
     private string Place => _folder.PathOf("place");
 
-    [SkippableFact]
+    [Fact]
     public async Task Backup_settings_without_the_register_service_log_an_error_and_degrade_the_health()
     {
         using var host = await StartAsync(await InitializeAsync("shop"), service: null);
@@ -33,7 +33,7 @@ public sealed class DatabaseApplicationTests : IAsyncLifetime, IDisposable
         await host.StopAsync();
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_provider_outside_the_slots_of_the_service_is_named()
     {
@@ -47,7 +47,7 @@ public sealed class DatabaseApplicationTests : IAsyncLifetime, IDisposable
         await host.StopAsync();
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task With_the_service_backups_are_made_and_a_damaged_scheduled_backup_is_made_again()
     {
@@ -67,19 +67,18 @@ public sealed class DatabaseApplicationTests : IAsyncLifetime, IDisposable
         await host.StopAsync();
     }
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync() => await (_server?.DisposeAsync() ?? ValueTask.CompletedTask);
-
-    public void Dispose()
+    public async ValueTask DisposeAsync()
     {
+        await (_server?.DisposeAsync() ?? ValueTask.CompletedTask);
         _folder.Dispose();
         _log.Dispose();
     }
 
     private async Task<string> InitializeAsync(string name)
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         _server ??= await PostgresServer.StartAsync();
         var database = await _server.CreateDatabaseAsync(name);
         await PostgresCluster.InitializeAsync([database]);

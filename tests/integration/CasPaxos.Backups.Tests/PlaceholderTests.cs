@@ -10,7 +10,7 @@ using CasPaxos.Testing;
 namespace CasPaxos.Backups.Tests;
 
 /// <summary>A restore replaces what silos have created by themselves, and nothing else.</summary>
-public sealed class PlaceholderTests : IAsyncLifetime, IDisposable
+public sealed class PlaceholderTests : IAsyncLifetime
 {
     private static readonly ProviderName Provider = new("shop", "events");
     private static readonly string Queue = new QueueName(Provider, 0).Log;
@@ -25,7 +25,7 @@ public sealed class PlaceholderTests : IAsyncLifetime, IDisposable
 
     private BackupSource Backup => new(_folder.PathOf("backup"));
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await AppendAsync(_source, Queue, 1);
         await AppendAsync(_source, "orleans/journals/shop/Default/jobs/shards/1", 1);
@@ -120,9 +120,11 @@ public sealed class PlaceholderTests : IAsyncLifetime, IDisposable
         Assert.Equal(2, await ReadQueueAsync());
     }
 
-    public Task DisposeAsync() => Task.CompletedTask;
-
-    public void Dispose() => _folder.Dispose();
+    public ValueTask DisposeAsync()
+    {
+        _folder.Dispose();
+        return ValueTask.CompletedTask;
+    }
 
     private static async Task AppendAsync(RegisterClient cluster, string log, byte entry)
     {

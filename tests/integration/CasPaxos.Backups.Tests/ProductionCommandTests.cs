@@ -1,12 +1,11 @@
 using System.Text.Json.Nodes;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Backups.Tests;
 
 /// <summary>The production check against silo processes with TLS, access rules and a backup.</summary>
-public sealed class ProductionCommandTests(ITestOutputHelper output) : IAsyncLifetime, IDisposable
+public sealed class ProductionCommandTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private const string Token = "the-token-of-an-admin-in-this-test";
 
@@ -50,7 +49,7 @@ public sealed class ProductionCommandTests(ITestOutputHelper output) : IAsyncLif
         Assert.DoesNotContain(Token, text);
     }
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         var root = TestCertificate.Root();
         var certificate = root.Issue(days: 25);
@@ -59,9 +58,11 @@ public sealed class ProductionCommandTests(ITestOutputHelper output) : IAsyncLif
         await File.WriteAllTextAsync(_folder.PathOf("silo"), certificate.Pem + certificate.Key);
     }
 
-    public Task DisposeAsync() => Task.WhenAll(_silos.Select(silo => silo.DisposeAsync().AsTask()));
-
-    public void Dispose() => _folder.Dispose();
+    public async ValueTask DisposeAsync()
+    {
+        await Task.WhenAll(_silos.Select(silo => silo.DisposeAsync().AsTask()));
+        _folder.Dispose();
+    }
 
     private static string AddressOf(Uri node) => node.GetLeftPart(UriPartial.Authority);
 

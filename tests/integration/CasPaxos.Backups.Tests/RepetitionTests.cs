@@ -27,10 +27,10 @@ public sealed class RepetitionTests : IDisposable
 
     private string Place => _folder.PathOf("place");
 
-    [SkippableFact]
+    [Fact]
     public Task A_killed_command_finishes_the_moment_that_was_the_newest() => RepeatCommandAsync([], minutesAgo: 1);
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public Task A_killed_command_finishes_the_moment_that_its_relative_time_has_meant() =>
         RepeatCommandAsync(["--at", "15m ago"], minutesAgo: 30);
@@ -270,7 +270,7 @@ public sealed class RepetitionTests : IDisposable
 
     private async Task RepeatCommandAsync(string[] time, int minutesAgo)
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var server = await PostgresServer.StartAsync();
         var environment = new Dictionary<string, string>
         {

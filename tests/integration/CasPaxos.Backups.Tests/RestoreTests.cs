@@ -20,11 +20,11 @@ public sealed class RestoreTests : IDisposable
 
     private string Keys => _folder.PathOf("keys");
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task An_encrypted_backup_restores_a_chosen_moment_and_refuses_a_wrong_key_time_or_byte()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var place = _folder.PathOf("place");
         await using var cluster = await StartAsync(place);
         await using var target = await PostgresServer.StartAsync();
@@ -57,11 +57,11 @@ public sealed class RestoreTests : IDisposable
             await UndoGrainAsync(cluster, place, at));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_restored_cluster_succeeds_the_lost_one_but_one_that_was_initialised_by_mistake_does_not()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var place = _folder.PathOf("place");
         await using var target = await PostgresServer.StartAsync();
         await BackUpAsync("lost", ["init"], ["put", "basket", "apples"]);
@@ -95,14 +95,14 @@ public sealed class RestoreTests : IDisposable
         }
     }
 
-    [SkippableTheory]
+    [Theory]
     [Trait("Category", "Slow")]
     [InlineData(true)]
     [InlineData(false)]
     public async Task Health_warns_while_the_storage_is_away_and_the_chain_outlasts_that_and_its_writer(bool isS3)
     {
         var reason = isS3 ? ObjectServer.S3SkipReason : ObjectServer.AzureSkipReason;
-        Skip.If(reason is not null, reason);
+        Skip.For(reason);
         await using var server = await (isS3 ? ObjectServer.StartS3Async() : ObjectServer.StartAzureAsync());
         await using var proxy = new TcpProxy(server.Port);
         var connection = _environment["AZURE_STORAGE_CONNECTION_STRING"] = ObjectServer.AzureConnectionOf(proxy.Port);

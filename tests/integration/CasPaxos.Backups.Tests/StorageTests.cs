@@ -32,11 +32,11 @@ public sealed class StorageTests
         Assert.Contains("Free some space", refusal.Message, StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task S3_keeps_more_files_than_a_page_and_one_in_several_parts_and_refuses_a_wrong_secret()
     {
-        Skip.If(ObjectServer.S3SkipReason is not null, ObjectServer.S3SkipReason);
+        Skip.For(ObjectServer.S3SkipReason);
         await using var server = await ObjectServer.StartS3Async();
         ObjectServer.S3Credentials.ToList().ForEach(one => Environment.SetEnvironmentVariable(one.Key, one.Value));
         var place = ObjectServer.S3PlaceOf(server.Port);
@@ -49,11 +49,11 @@ public sealed class StorageTests
         Assert.Contains("SignatureDoesNotMatch", await FailAsync(place), StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Azure_keeps_more_files_than_a_page_and_one_in_several_blocks_and_refuses_an_expired_signature()
     {
-        Skip.If(ObjectServer.AzureSkipReason is not null, ObjectServer.AzureSkipReason);
+        Skip.For(ObjectServer.AzureSkipReason);
         await using var server = await ObjectServer.StartAzureAsync();
         Environment.SetEnvironmentVariable(Connection, ObjectServer.AzureConnectionOf(server.Port));
         var container = new BlobContainerClient(

@@ -12,7 +12,7 @@ public sealed class AdoNetReplicaTests : IDisposable
 
     public void Dispose() => _scope.Dispose();
 
-    [SkippableFact]
+    [Fact]
     public async Task One_surviving_database_is_salvaged_into_a_new_cluster_and_no_password_is_shown()
     {
         await StartAsync();
@@ -32,7 +32,7 @@ public sealed class AdoNetReplicaTests : IDisposable
 
     private async Task StartAsync()
     {
-        Skip.If(MariaDbServer.SkipReason is not null, MariaDbServer.SkipReason);
+        Skip.For(MariaDbServer.SkipReason);
         while (_servers.Count < 3)
         {
             _servers.Add(_scope.AddServer(await MariaDbServer.StartAsync()));

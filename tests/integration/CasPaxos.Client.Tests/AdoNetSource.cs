@@ -93,7 +93,7 @@ public sealed class AdoNetSource : IAsyncLifetime
         await command.ExecuteNonQueryAsync();
     }
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (PostgresBinaries.SkipReason is not null)
         {
@@ -105,7 +105,7 @@ public sealed class AdoNetSource : IAsyncLifetime
         await WriteNotesAsync("Npgsql", Database);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_server is not null)
         {

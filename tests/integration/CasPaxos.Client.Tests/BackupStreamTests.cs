@@ -8,10 +8,10 @@ namespace CasPaxos.Client.Tests;
 [UnsupportedOSPlatform("windows")]
 public sealed class BackupStreamTests(PostgresFixture postgres)
 {
-    [SkippableFact]
+    [Fact]
     public async Task Standard_output_gets_only_the_file_which_is_checked_without_a_cluster()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
 
         var backup = await postgres.RunAsync("backup", "-", "--json");
         var whole = await CliProcess.RunAsync(["check", "backup", "-"], backup.Output);

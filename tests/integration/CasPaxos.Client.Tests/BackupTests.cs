@@ -13,24 +13,23 @@ namespace CasPaxos.Client.Tests;
 
 /// <summary>Backups and restores of an application whose own silo is the node.</summary>
 [UnsupportedOSPlatform("windows")]
-public sealed class BackupTests : IAsyncLifetime, IDisposable
+public sealed class BackupTests : IAsyncLifetime
 {
     private const string Secret = "cluster-0123456789abcdef0123456789";
 
     private readonly TemporaryFolder _folder = new("caspaxos-backup-");
     private readonly List<Application> _applications = [];
 
-    public Task InitializeAsync() => File.WriteAllTextAsync(_folder.PathOf("secret"), Secret);
+    public async ValueTask InitializeAsync() => await File.WriteAllTextAsync(_folder.PathOf("secret"), Secret);
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(30));
         await Task.WhenAll(_applications.Where(static one => one.Started.IsCompletedSuccessfully)
             .Select(one => one.Host.StopAsync(limit.Token)));
         _applications.ForEach(static one => one.Host.Dispose());
+        _folder.Dispose();
     }
-
-    public void Dispose() => _folder.Dispose();
 
     [Fact]
     [Trait("Category", "Slow")]

@@ -19,11 +19,11 @@ public abstract class ChangeLogCommandSuite(DatabaseProduct product) : IAsyncLif
 
     private string Place => _scope.PathOf("place");
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public Task DisposeAsync() => _scope.DisposeAsync().AsTask();
+    public ValueTask DisposeAsync() => _scope.DisposeAsync();
 
-    [SkippableFact]
+    [Fact]
     public async Task The_command_shows_and_switches_the_logs_and_names_what_it_cannot_do()
     {
         await using var cluster = await StartAsync(product, count: 3);
@@ -45,7 +45,7 @@ public abstract class ChangeLogCommandSuite(DatabaseProduct product) : IAsyncLif
         Assert.Equal("off off off", await StatesAsync(cluster));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task An_interrupted_command_says_that_logs_may_be_gone()
     {
@@ -68,7 +68,7 @@ public abstract class ChangeLogCommandSuite(DatabaseProduct product) : IAsyncLif
         Task<long> CountTablesAsync() => cluster[0].CountAsync("information_schema.tables", Database);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task With_the_log_a_bad_write_is_undone_and_a_cluster_is_restored_to_the_moment_before_it()
     {
@@ -104,7 +104,7 @@ public abstract class ChangeLogCommandSuite(DatabaseProduct product) : IAsyncLif
         Assert.DoesNotContain("change log", (await cluster.SucceedAsync("forget", "--grain", "textnote/anna")).Text);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Without_the_log_bases_follow_their_own_interval_also_if_that_is_the_shorter_one()
     {

@@ -20,14 +20,14 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     private readonly string[] _nodes = [.. Enumerable.Range(0, 4).Select(_ => $"http://127.0.0.1:{FreePorts.Next()}")];
     private readonly List<IHost> _hosts = [];
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         var first = NewHost(0);
         await first.Services.InitializeCasPaxosAsync();
         await first.StartAsync();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         // The first node is the last member. Without a quorum, the others would take two minutes to stop.
         foreach (var host in Enumerable.Reverse(_hosts))

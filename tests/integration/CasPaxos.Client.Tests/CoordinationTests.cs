@@ -6,7 +6,7 @@ namespace CasPaxos.Client.Tests;
 [Collection(PostgresFixture.Collection)]
 public sealed class CoordinationTests(PostgresFixture postgres, SiloFixture fixture) : IClassFixture<SiloFixture>
 {
-    [SkippableFact]
+    [Fact]
     public async Task A_command_gets_the_token_and_the_signals_and_gives_its_exit_code()
     {
         const string Script = "trap 'exit 42' INT; echo $CASPAXOS_FENCING_TOKEN; sleep 999 & echo up >&2; wait";
@@ -30,7 +30,7 @@ public sealed class CoordinationTests(PostgresFixture postgres, SiloFixture fixt
         Assert.Equal(127, (await fixture.Silo.RunAsync("lock", "cli/a", "--wait", "0", "--", "/none")).ExitCode);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_lost_lock_ends_the_command_and_its_children_even_if_they_ignore_SIGTERM()
     {
@@ -43,7 +43,7 @@ public sealed class CoordinationTests(PostgresFixture postgres, SiloFixture fixt
         Assert.Equal(10, (await holder.EndAsync().WaitAsync(TimeSpan.FromMinutes(3))).ExitCode);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_leader_is_observed_with_its_term_and_resigns_with_Ctrl_C()
     {
@@ -72,7 +72,7 @@ public sealed class CoordinationTests(PostgresFixture postgres, SiloFixture fixt
 
     private CliProcess Start(params string[] arguments)
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         return CliProcess.Start(["--gateway", fixture.Silo.Gateway, .. arguments]);
     }
 }

@@ -8,10 +8,10 @@ namespace CasPaxos.Client.Tests;
 [Trait("Category", "Slow")]
 public sealed class DirectFailureTests(PostgresFixture postgres)
 {
-    [SkippableFact]
+    [Fact]
     public async Task With_one_database_down_everything_works_and_the_status_says_which()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await postgres.Cluster.Servers[1].KillAsync();
         try
         {
@@ -39,14 +39,14 @@ public sealed class DirectFailureTests(PostgresFixture postgres)
         }
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("cluster show")]
     [InlineData("inspect worded")]
     [InlineData("verify --prefix worded")]
     [InlineData("check production")]
     public async Task A_terminal_and_a_pipe_get_the_words_of_the_manual(string command)
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var databases = string.Join('|', postgres.Cluster.Servers.Select(one => one.ConnectionString()));
 
         var piped = await postgres.RunAsync(command.Split(' '));
@@ -60,10 +60,10 @@ public sealed class DirectFailureTests(PostgresFixture postgres)
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task With_a_majority_down_nothing_is_changed_and_the_exit_code_is_4_and_with_all_down_6()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await postgres.Cluster.Servers[0].KillAsync();
         await postgres.Cluster.Servers[1].KillAsync();
         try
@@ -90,10 +90,10 @@ public sealed class DirectFailureTests(PostgresFixture postgres)
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_unknown_outcome_comes_with_the_command_that_tells_the_truth()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await OnAllAsync(CutAtAccept);
         CliResult unknown;
         try
@@ -120,10 +120,10 @@ public sealed class DirectFailureTests(PostgresFixture postgres)
         Assert.Equal("boom it's", (await postgres.RunAsync("get", "doomed")).Text);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_bench_that_is_interrupted_reports_what_it_measured()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         using var process = CliProcess.Start(["bench", "--seconds", "60", "--registers", "4", .. postgres.Direct]);
         await process.SaidAsync("op/s");
 
@@ -134,10 +134,10 @@ public sealed class DirectFailureTests(PostgresFixture postgres)
         Assert.Contains("per second", result.Text);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Some_databases_in_any_order_find_the_cluster_and_one_of_no_cluster_is_a_failure()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var strings = postgres.Cluster.ConnectionStrings;
 
         var swapped = await CliProcess.RunAsync(

@@ -6,10 +6,10 @@ namespace CasPaxos.Client.Tests;
 [Collection(PostgresFixture.Collection)]
 public sealed class DirectOperationTests(PostgresFixture postgres)
 {
-    [SkippableFact]
+    [Fact]
     public async Task A_value_that_was_put_is_got_as_it_is_until_it_is_deleted()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
 
         var put = await postgres.RunAsync("put", "direct/greeting", "good morning");
         var got = await postgres.RunAsync("get", "direct/greeting");
@@ -31,11 +31,11 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
         Assert.Equal(3, again.ExitCode);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Bytes_pass_unchanged_through_standard_input_files_and_json()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         byte[] bytes = [0, 255, 10, 13, 0xC3, 0x28, .. Enumerable.Repeat((byte)'x', 100_000), 0];
         var file = Path.GetTempFileName();
         await File.WriteAllBytesAsync(file, bytes[..6]);
@@ -53,11 +53,11 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
         Assert.Equal(bytes[..6], json.Json.GetProperty("value").GetBytesFromBase64());
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_create_is_refused_the_second_time()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
 
         var first = await postgres.RunAsync("create", "direct/created", "one");
         var second = await postgres.RunAsync("create", "direct/created", "two", "--json");
@@ -71,11 +71,11 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
         Assert.Contains("exists", second.Errors);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Compare_and_swap_and_delete_hold_to_the_ETag()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
 
         var created = await postgres.RunAsync("cas", "direct/cas", "one", "--etag", "absent");
         var swapped = await postgres.RunAsync("cas", "direct/cas", "two", "--etag", created.Line);
@@ -95,11 +95,11 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
         Assert.Equal("False", deleted.Field("exists"));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Numbers_are_added_up_and_text_is_no_number()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
 
         var one = await postgres.RunAsync("incr", "direct/number");
         var less = await postgres.RunAsync("incr", "direct/number", "-5", "--json");
@@ -113,11 +113,11 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
         Assert.Contains("does not contain a number", refused.Errors);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_retry_under_its_id_is_recognised_and_not_applied_twice()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var id = Guid.NewGuid().ToString("N");
 
         var first = await postgres.RunAsync("incr", "direct/once", "--operation-id", id, "--json");
@@ -130,10 +130,10 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
         Assert.Contains("earlier attempt", retry.Errors);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_value_over_the_limit_is_invalid_input()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
 
         var result = await CliProcess.RunAsync(
             ["put", "direct/large", "--stdin", .. postgres.Direct], new byte[1024 * 1024 + 1]);
@@ -142,11 +142,11 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
         Assert.Contains("over the limit", result.Errors);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Registers_are_listed_in_order_by_prefix_and_page()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         string[] keys = ["list/a", "list/b\tc", "list/d", "list/é"];
         foreach (var key in keys)
         {
@@ -168,11 +168,11 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
         Assert.Equal(("0", "", "applied"), (none.Field("count"), none.Field("next"), none.Field("outcome")));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_sealed_read_prints_the_value_or_that_there_is_none()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
 
         var absent = await postgres.RunAsync("get", "direct/sealed", "--sealed", "--json");
         await postgres.RunAsync("put", "direct/sealed", "v");
@@ -182,10 +182,10 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
         Assert.Equal((0, "v"), (present.ExitCode, present.Text));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_packed_binary_state_is_printed_as_JSON_and_another_value_is_refused()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var file = Checkout.PathOf("tests/integration/CasPaxos.Migration.Tests/Samples/packed-format-1/binary-state");
         await postgres.RunAsync("put", "direct/state", "--file", file);
         await postgres.RunAsync("put", "direct/plain", "text");
@@ -198,10 +198,10 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
         Assert.Contains("grain's state", plain.Errors, StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_retry_keeps_the_position_of_a_register_that_was_erased()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         const string erased = "5-00000000000000000000000000000000";
 
         // No quorum here knows of the erase. So the outcome of an earlier try is unknown.
@@ -211,11 +211,11 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
         Assert.Equal((5, erased), (retry.ExitCode, retry.Field("since")));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task The_databases_come_from_the_environment_as_well()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var variables = new Dictionary<string, string>
         {
             ["CASPAXOS_DIRECT"] = string.Join('|', postgres.Cluster.ConnectionStrings),
@@ -228,11 +228,11 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
         Assert.Equal(("True", ""), (got.Field("exists"), got.Field("value")));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task The_status_shows_every_slot()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
 
         var text = await postgres.RunAsync("status");
         var json = await postgres.RunAsync("status", "--json");
@@ -246,14 +246,14 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
             Assert.True(slot.GetProperty("serves").GetBoolean()));
     }
 
-    [SkippableTheory]
+    [Theory]
     [Trait("Category", "Slow")]
     [InlineData("put")]
     [InlineData("get")]
     [InlineData("incr")]
     public async Task The_bench_measures_every_operation(string operation)
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
 
         var result = await postgres.RunAsync(
             "bench", "--operation", operation, "--seconds", "1", "--registers", "8", "--concurrency", "4", "--json");

@@ -7,10 +7,10 @@ namespace CasPaxos.Client.Tests;
 [Collection(PostgresFixture.Collection)]
 public sealed class DurableJobsCommandTests(PostgresFixture postgres)
 {
-    [SkippableFact]
+    [Fact]
     public async Task The_shards_of_all_services_are_listed_and_only_those_given_up_are_resumed()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var cluster = postgres.Cluster.Cluster;
         await using var logs = new LogClient(new RegisterClient(cluster.Configuration, cluster.Acceptors));
         const string Owner = "DurableJobsOwner=x";

@@ -12,10 +12,10 @@ public sealed class EmptyJobCommandTests(PostgresFixture postgres)
 
     private static readonly CopyCounts Empty = new(0, 0, Absent: 5, 0, Finished: true, default);
 
-    [SkippableFact]
+    [Fact]
     public async Task The_status_has_a_problem_until_the_empty_job_is_confirmed()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var move = MoveWith(new() { ["coupons"] = Empty, ["baskets"] = Empty with { Copied = 1 } });
         await postgres.RunAsync("put", move.Subject.Key.Text, Encoding.UTF8.GetString(move.Encode()));
 

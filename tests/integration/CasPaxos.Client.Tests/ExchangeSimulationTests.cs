@@ -1,6 +1,5 @@
 using CasPaxos.Client.Tests.Asking;
 using CasPaxos.Simulation;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Client.Tests;
 

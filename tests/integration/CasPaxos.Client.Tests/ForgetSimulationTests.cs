@@ -3,7 +3,6 @@ using CasPaxos.Orleans.Forgetting;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Roots;
 using CasPaxos.Simulation;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Client.Tests;
 

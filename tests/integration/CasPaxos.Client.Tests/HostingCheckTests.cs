@@ -5,11 +5,11 @@ namespace CasPaxos.Client.Tests;
 /// <summary>What the commands say about a server whose ordinary restarts would stop its replica.</summary>
 public sealed class HostingCheckTests
 {
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task The_init_warns_of_Patroni_and_the_production_check_has_a_note()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var server = await PostgresServer.StartAsync(new()
         {
             InMemory = true,

@@ -20,7 +20,7 @@ public sealed class ImportTests(PostgresFixture postgres, AdoNetSource source) :
 
     internal static int LossyRows => AdoNetSource.Lossy.Length - 1; // 0+x and 00+x are one row.
 
-    [SkippableFact]
+    [Fact]
     public async Task Grains_find_the_states_that_they_had()
     {
         Need();
@@ -44,7 +44,7 @@ public sealed class ImportTests(PostgresFixture postgres, AdoNetSource source) :
         }
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Run_again_it_changes_nothing()
     {
@@ -62,7 +62,7 @@ public sealed class ImportTests(PostgresFixture postgres, AdoNetSource source) :
         Assert.Equal(before.Text, after.Text); // The ETags are equal too.
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task What_grains_have_written_since_is_reported_and_left_unless_it_is_to_be_overwritten()
     {
@@ -95,7 +95,7 @@ public sealed class ImportTests(PostgresFixture postgres, AdoNetSource source) :
         }
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Keys_that_the_table_has_not_kept_are_refused_and_so_are_those_of_another_kind()
     {
@@ -116,7 +116,7 @@ public sealed class ImportTests(PostgresFixture postgres, AdoNetSource source) :
         Assert.Equal(6 + 2, Count(guids, "created")); // The compound integers, and two texts that look like Guids.
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_dry_run_says_what_it_would_do_and_writes_nothing()
     {
@@ -137,7 +137,7 @@ public sealed class ImportTests(PostgresFixture postgres, AdoNetSource source) :
         Assert.Equal(before.Text, after.Text);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task States_that_nobody_named_are_counted_and_a_failure_unless_they_are_to_be_skipped()
     {
@@ -157,7 +157,7 @@ public sealed class ImportTests(PostgresFixture postgres, AdoNetSource source) :
         Assert.Equal((2, 0), (other.ExitCode, Count(other, "read")));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Every_page_is_read_and_rows_that_are_there_twice_are_refused()
     {
@@ -176,7 +176,7 @@ public sealed class ImportTests(PostgresFixture postgres, AdoNetSource source) :
         Assert.Contains("several rows", Rows(result, "refused").First());
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_source_that_cannot_be_read_and_a_state_over_the_limit_are_told()
     {
@@ -198,7 +198,7 @@ public sealed class ImportTests(PostgresFixture postgres, AdoNetSource source) :
         Assert.Contains("over the limit of 1024", Rows(large, "refused").Single());
     }
 
-    [SkippableFact] // Orleans 3 had columns for JSON and XML. Later versions read only one column.
+    [Fact] // Orleans 3 had columns for JSON and XML. Later versions read only one column.
     [Trait("Category", "Slow")]
     public async Task States_in_the_columns_of_older_versions_are_not_taken_for_cleared_ones()
     {
@@ -225,7 +225,7 @@ public sealed class ImportTests(PostgresFixture postgres, AdoNetSource source) :
         Assert.Contains(Rows(result, "refused"), row => row.Contains("column PayloadXml"));
     }
 
-    private static void Need() => Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+    private static void Need() => Skip.For(PostgresBinaries.SkipReason);
 
     private static int Count(CliResult result, string name) => result.Json.GetProperty(name).GetInt32();
 

@@ -67,11 +67,11 @@ public sealed class InitTests : IDisposable
             member => member.GetProperty("address").GetString()));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Init_makes_a_cluster_of_databases()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var server = await PostgresServer.StartAsync(new PostgresServerOptions { InMemory = true });
         string[] slots = [server.ConnectionString(), await server.CreateDatabaseAsync("second")];
         var variables = new Dictionary<string, string>

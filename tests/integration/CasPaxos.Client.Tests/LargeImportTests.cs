@@ -8,10 +8,10 @@ namespace CasPaxos.Client.Tests;
 [Trait("Category", "Slow")]
 public sealed class LargeImportTests(PostgresFixture postgres, AdoNetSource source) : IClassFixture<AdoNetSource>
 {
-    [SkippableFact]
+    [Fact]
     public async Task A_large_row_is_created_recognised_and_overwritten()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var database = await source.NewDatabaseAsync("parts");
         var key = StockKey.Of(GrainIdKeyExtensions.CreateIntegerKey(1));
         await AdoNetSource.RunAsync(

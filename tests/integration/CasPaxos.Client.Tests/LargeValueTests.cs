@@ -22,7 +22,7 @@ public sealed class LargeValueTests : IAsyncLifetime
     private readonly string _text = RandomNumberGenerator.GetHexString(3_000_000);
     private readonly List<IHost> _hosts = [];
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         var host = Build(0);
         await host.Services.InitializeCasPaxosAsync();
@@ -33,7 +33,7 @@ public sealed class LargeValueTests : IAsyncLifetime
             "state", GrainId.Create("note", "large"), new GrainState<string>(_text));
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_hosts.Select(static host => host.StopAsync()));
         _hosts.ForEach(static host => host.Dispose());

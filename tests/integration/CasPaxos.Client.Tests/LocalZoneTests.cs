@@ -28,7 +28,7 @@ public sealed class LocalZoneTests
             DateTimeOffset.Parse($"{time}{offset}", CultureInfo.InvariantCulture),
             MomentText.Read(time, Now, LocalZone.Find(variable, TimeZoneInfo.Utc)));
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("Europe/Berlin", "CET-1CEST,M3.5.0,M10.5.0/3")]
     [InlineData("America/Chicago", "AAA6BBB")]
     [InlineData("Australia/Lord_Howe", "<+1030>-10:30<+11>-11,M10.1.0,M4.1.0")]
@@ -36,7 +36,7 @@ public sealed class LocalZoneTests
     [InlineData("Europe/Dublin", "IST-1GMT0,M10.5.0,M3.5.0/1")]
     public void A_zone_of_POSIX_agrees_with_the_zone_files_in_each_hour(string name, string variable)
     {
-        Skip.IfNot(TimeZoneInfo.TryFindSystemTimeZoneById(name, out var known), "The zone files are missing.");
+        Assert.SkipUnless(TimeZoneInfo.TryFindSystemTimeZoneById(name, out var known), "The zone files are missing.");
         var zone = PosixZone.Read(variable)!;
 
         foreach (var time in Enumerable.Range(1, 5 * 365 * 24).Select(hours => Now.AddYears(-2).AddHours(-hours)))

@@ -21,7 +21,7 @@ public sealed class LockedCommandTests(PostgresFixture postgres)
 
         """;
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public Task A_program_is_found_and_ends_as_in_a_shell() => ExpectAsync(
         """
@@ -33,7 +33,7 @@ public sealed class LockedCommandTests(PostgresFixture postgres)
         """,
         "127 126 y seven 140 1");
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public Task Each_signal_arrives_once_whether_it_is_sent_to_the_process_or_to_its_group() => ExpectAsync(
         """
@@ -49,7 +49,7 @@ public sealed class LockedCommandTests(PostgresFixture postgres)
         """,
         "7 18");
 
-    [SkippableTheory]
+    [Theory]
     [Trait("Category", "Slow")]
     [InlineData("kill -KILL $!", "137")]
     [InlineData("kill -KILL -- -$!", "137")]
@@ -63,7 +63,7 @@ public sealed class LockedCommandTests(PostgresFixture postgres)
             """,
             code);
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public Task On_a_terminal_the_command_reads_stops_and_continues_and_Ctrl_C_ends_a_loop() => ExpectAsync(
         """
@@ -79,11 +79,11 @@ public sealed class LockedCommandTests(PostgresFixture postgres)
         """,
         "up1 last130 free");
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Unfence_removes_the_fences_of_absent_registers_whose_lock_is_free()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         using var holder = CliProcess.Start(
             ["lock", .. postgres.Direct, "held", "--duration", "600", "--", "sh", "-c", "echo up >&2; cat"]);
         await Task.WhenAll(
@@ -105,7 +105,7 @@ public sealed class LockedCommandTests(PostgresFixture postgres)
 
     private async Task ExpectAsync(string script, string words)
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
 
         var result = await CliProcess.ShellAsync(Setup + script, ["lock", .. postgres.Direct]);
 

@@ -10,10 +10,10 @@ namespace CasPaxos.Client.Tests;
 [Trait("Category", "Slow")]
 public sealed class LockedTablesTests
 {
-    [SkippableFact]
+    [Fact]
     public async Task The_grains_of_every_silo_wait_for_the_dump()
     {
-        Skip.If(MariaDbServer.SkipReason is not null, MariaDbServer.SkipReason);
+        Skip.For(MariaDbServer.SkipReason);
         await using var server = await DatabaseAdmin.StartAsync(DatabaseProduct.MariaDb);
         await server.QueryAsync("CREATE DATABASE shop");
         var database = server.ConnectionString("shop");

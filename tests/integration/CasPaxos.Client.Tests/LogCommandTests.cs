@@ -9,10 +9,10 @@ namespace CasPaxos.Client.Tests;
 [Collection(PostgresFixture.Collection)]
 public sealed class LogCommandTests(PostgresFixture postgres)
 {
-    [SkippableFact]
+    [Fact]
     public async Task What_is_appended_is_read()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
 
         var appended = await postgres.RunAsync("log", "append", "quick\tlog", "a\tb\r\n\nc", "--lines");
 
@@ -20,11 +20,11 @@ public sealed class LogCommandTests(PostgresFixture postgres)
         Assert.Equal("0\ta\\tb\n1\t\n2\tc\n", (await postgres.RunAsync("log", "read", "quick\tlog")).Text);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Each_command_has_its_output_and_its_exit_codes()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         string[] once = ["log", "append", "cli/a", "one", "--at", "0", "--id", $"{Guid.NewGuid():N}"];
         using var follower =
             CliProcess.Start(["log", .. postgres.Direct, "follow", "cli/a", "--from", "0", "--count", "2", "--raw"]);
@@ -45,10 +45,10 @@ public sealed class LogCommandTests(PostgresFixture postgres)
         Assert.Null(await logs.GetLog("cli/a").GetStateAsync());
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_journal_without_a_snapshot_is_not_trimmed_even_by_force()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var logs = LogsOf(postgres.Cluster);
         var log = logs.GetLog("orleans/events/cli/account/ada");
         await log.AppendAsync(new LogBatch("one"u8.ToArray()));
@@ -59,11 +59,11 @@ public sealed class LogCommandTests(PostgresFixture postgres)
         await log.DeleteAsync();
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_log_goes_on_after_a_backup_and_a_restore()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         using var folder = new TemporaryFolder("caspaxos-logs-");
         await using var source = await PostgresTestCluster.StartAsync(slots: 1, server: new() { InMemory = true });
         await using var target = await PostgresTestCluster.StartAsync(slots: 1, server: new() { InMemory = true });

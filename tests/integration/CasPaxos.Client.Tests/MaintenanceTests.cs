@@ -17,7 +17,7 @@ public sealed class MaintenanceTests(PostgresFixture postgres) : IDisposable
 
     public void Dispose() => _folder.Delete(recursive: true);
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Each_kind_of_damage_is_reported_as_what_it_is_and_repaired()
     {
@@ -51,7 +51,7 @@ public sealed class MaintenanceTests(PostgresFixture postgres) : IDisposable
             .Distinct());
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task An_export_that_was_interrupted_in_a_line_is_resumed_and_packed()
     {
@@ -78,7 +78,7 @@ public sealed class MaintenanceTests(PostgresFixture postgres) : IDisposable
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_export_without_room_leaves_no_file_that_looks_complete()
     {
         await PutAsync([.. Enumerable.Range(0, 50).Select(number => $"full/{number}")]);
@@ -94,7 +94,7 @@ public sealed class MaintenanceTests(PostgresFixture postgres) : IDisposable
         Assert.Contains("without a trailer", imported.Errors);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_import_warns_if_its_prefix_names_nothing_in_the_file()
     {
         await PutAsync("named/a");
@@ -109,7 +109,7 @@ public sealed class MaintenanceTests(PostgresFixture postgres) : IDisposable
         Assert.Contains("nothing to import under 'basket/'", wrong.Errors);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_salvage_takes_what_the_survivors_hold_and_is_imported_only_on_request()
     {
@@ -147,7 +147,7 @@ public sealed class MaintenanceTests(PostgresFixture postgres) : IDisposable
     /// <summary>Writes new values, and waits until all slots have them.</summary>
     private async Task PutAsync(params string[] keys)
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var (cluster, known) = (postgres.Cluster.Cluster, postgres.Cluster.Cluster.Configuration);
         var client = new RegisterClient(
             new Configuration(known.ClusterId, known.Epoch, known.Members, prepareQuorum: 3, acceptQuorum: 3),

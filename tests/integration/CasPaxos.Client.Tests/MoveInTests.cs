@@ -15,7 +15,7 @@ public sealed class MoveInTests(AdoNetSource source) : IClassFixture<AdoNetSourc
         "--state", "note=guidnote:guid", "--state", "note=guidcompoundnote:guid+string", "--skip-unmapped",
     ];
 
-    [SkippableFact]
+    [Fact]
     public async Task A_silo_takes_a_state_over_and_the_status_shows_it()
     {
         Need();
@@ -33,7 +33,7 @@ public sealed class MoveInTests(AdoNetSource source) : IClassFixture<AdoNetSourc
         Assert.Matches(@"/textnote/ +text +1 +0", status.Text);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task The_import_copies_the_sleeping_states_and_a_restore_brings_no_cleared_state_back()
     {
@@ -69,7 +69,7 @@ public sealed class MoveInTests(AdoNetSource source) : IClassFixture<AdoNetSourc
         Assert.Contains("has ended", (await ImportAsync(restored, Notes)).Errors);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_prepared_move_can_be_cancelled_and_a_failed_job_can_be_forgotten()
     {
@@ -92,7 +92,7 @@ public sealed class MoveInTests(AdoNetSource source) : IClassFixture<AdoNetSourc
         Assert.Equal(0, (await RunAsync(own, "move-in", "status")).ExitCode);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task An_import_counts_only_for_the_named_storage_and_hides_no_failure_of_another_state()
     {
@@ -114,7 +114,7 @@ public sealed class MoveInTests(AdoNetSource source) : IClassFixture<AdoNetSourc
             select $"{move.GetProperty("storage")} {job.Name} {job.Value.GetProperty("failed").GetInt64() > 0}");
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task The_import_refuses_to_copy_payloads_for_another_serializer()
     {
@@ -129,7 +129,7 @@ public sealed class MoveInTests(AdoNetSource source) : IClassFixture<AdoNetSourc
         Assert.Equal(0, (await ImportAsync(own, [.. Notes, "--any-serializer"])).ExitCode);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task The_import_does_not_copy_a_grain_that_was_forgotten_during_the_move()
     {
@@ -149,7 +149,7 @@ public sealed class MoveInTests(AdoNetSource source) : IClassFixture<AdoNetSourc
             notes[..2].Select(note => note.GetAsync())));
     }
 
-    private static void Need() => Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+    private static void Need() => Skip.For(PostgresBinaries.SkipReason);
 
     private static IGuidNoteGrain[] GuidNotesOf(InProcessTestCluster silo) =>
         [.. AdoNetSource.Notes(silo.Client).OfType<IGuidNoteGrain>()];

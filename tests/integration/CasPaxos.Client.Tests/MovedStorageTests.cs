@@ -15,11 +15,11 @@ public sealed class MovedStorageTests
 
     private readonly Guid[] _replicas = [Guid.NewGuid(), Guid.NewGuid(), Guid.NewGuid()];
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Three_loaded_dumps_name_the_command_and_serve_after_it()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var scope = new TestScope();
         var server = scope.AddServer(await PostgresServer.StartAsync(new() { InMemory = true }));
         await server.CreateDatabaseAsync("former");
@@ -52,11 +52,11 @@ public sealed class MovedStorageTests
         Assert.Equal(6, (await ConfirmAsync($"{_replicas[0]}", server.ConnectionString())).ExitCode);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_replica_that_is_not_confirmed_yet_exposes_two_old_dumps_that_are()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var scope = new TestScope();
         var server = scope.AddServer(await PostgresServer.StartAsync(new() { InMemory = true }));
         var former = await server.CreateDatabaseAsync("former");

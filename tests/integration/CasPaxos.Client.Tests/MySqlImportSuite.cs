@@ -12,14 +12,14 @@ public abstract class MySqlSource(string? skipReason, Func<Task<MariaDbServer>> 
     {
         get
         {
-            Skip.If(_server is null, skipReason);
-            return _server;
+            Skip.For(skipReason);
+            return _server!;
         }
     }
 
-    public async Task InitializeAsync() => _server = skipReason is null ? await start() : null;
+    public async ValueTask InitializeAsync() => _server = skipReason is null ? await start() : null;
 
-    public Task DisposeAsync() => _server?.DisposeAsync().AsTask() ?? Task.CompletedTask;
+    public ValueTask DisposeAsync() => _server?.DisposeAsync() ?? ValueTask.CompletedTask;
 }
 
 public sealed class MariaDbSource() : MySqlSource(MariaDbServer.SkipReason, () => MariaDbServer.StartAsync());
@@ -46,7 +46,7 @@ public abstract class MySqlImportSuite(MySqlSource source)
 
     private MariaDbServer Server => source.Server;
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task Grains_find_the_states_that_Orleans_has_written(bool isOrleansScript)
@@ -74,7 +74,7 @@ public abstract class MySqlImportSuite(MySqlSource source)
         Assert.Equal(("fresh", false), await AdoNetSource.Cleared(silo.Client).GetAsync());
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Every_page_is_read_and_rows_that_are_there_twice_are_refused()
     {
@@ -89,7 +89,7 @@ public abstract class MySqlImportSuite(MySqlSource source)
         Assert.Equal((1816, 611, 1205), (Count(result, "read"), Count(result, "created"), Count(result, "refused")));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_service_has_the_rows_that_Orleans_would_find_and_older_columns_are_no_cleared_states()
     {
@@ -105,7 +105,7 @@ public abstract class MySqlImportSuite(MySqlSource source)
         Assert.Equal(0, (await RunAsync("get", "grains/shop/n/2/note")).ExitCode);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task The_advice_for_a_string_without_its_driver_works_and_the_mirror_gives_none()
     {

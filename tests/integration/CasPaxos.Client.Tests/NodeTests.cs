@@ -19,13 +19,13 @@ public sealed class NodeTests : IAsyncLifetime
 
     private string SecretFile => Path.Combine(_folder.FullName, "secret");
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await File.WriteAllTextAsync(SecretFile, ClusterSecret + "\n");
         _host = await StartAsync("data", _node);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _host.StopAsync();
         _host.Dispose();
@@ -82,11 +82,11 @@ public sealed class NodeTests : IAsyncLifetime
             RunAsync(ClusterSecret, ["silo", "evict", .. arguments, "--direct", _node]);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_node_and_a_database_of_one_cluster_can_be_asked_directly()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var server = await PostgresServer.StartAsync();
         string[] slots = [$"http://127.0.0.1:{FreePorts.Next()}", server.ConnectionString()];
         using var host = await StartAsync("mix", slots);

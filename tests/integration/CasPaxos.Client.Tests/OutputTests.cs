@@ -61,7 +61,7 @@ public sealed class OutputTests(PostgresFixture postgres)
         Assert.True(full.ExitCode == 1, full.ToString());
     }
 
-    [SkippableTheory]
+    [Theory]
     [Trait("Category", "Slow")]
     [InlineData("\"$@\" > /dev/full", 8)]
     [InlineData("\"$@\" --json > /dev/full", 8)]
@@ -69,7 +69,7 @@ public sealed class OutputTests(PostgresFixture postgres)
     [InlineData(IntoClosedPipe + " --json", 141)]
     public async Task A_change_whose_answer_is_lost_says_that_it_was_applied(string script, int exitCode)
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var key = $"output/{Guid.NewGuid()}";
 
         var put = await CliProcess.ShellAsync(script, ["put", key, "v", .. postgres.Direct]);
@@ -80,13 +80,13 @@ public sealed class OutputTests(PostgresFixture postgres)
         Assert.DoesNotContain("   at ", put.Errors);
     }
 
-    [SkippableTheory]
+    [Theory]
     [Trait("Category", "Slow")]
     [InlineData("")]
     [InlineData(" --json")]
     public async Task A_listing_ends_with_its_reader(string option)
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var put = await postgres.RunAsync("put", "output/listed", "v");
 
         var listed = await CliProcess.ShellAsync(

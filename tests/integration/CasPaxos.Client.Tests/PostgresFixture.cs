@@ -24,7 +24,7 @@ public sealed class PostgresFixture : IAsyncLifetime
         .. arguments[1..]]);
 
     /// <inheritdoc/>
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (PostgresBinaries.SkipReason is null)
         {
@@ -34,7 +34,7 @@ public sealed class PostgresFixture : IAsyncLifetime
     }
 
     /// <inheritdoc/>
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_cluster is not null)
         {

@@ -36,10 +36,10 @@ public sealed class PrintedTextTests(PostgresFixture postgres)
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_listed_key_names_the_same_register()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await postgres.RunAsync("put", "piped/CORP\tom", "tab");
         await postgres.RunAsync("put", @"piped/CORP\tom", "backslash");
 
@@ -49,10 +49,10 @@ public sealed class PrintedTextTests(PostgresFixture postgres)
         Assert.Equal(["tab", "backslash"], found.Select(static one => one.Text));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Piped_JSON_stays_the_same_JSON_even_if_it_has_several_lines()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         const string Value = "{\r\n\t\"Note\": \"line 1\\nC:\\\\new \\\"x\\\" \u007f\"\n}\n";
         await postgres.RunAsync("log", "append", "piped-json", Value);
 
@@ -62,10 +62,10 @@ public sealed class PrintedTextTests(PostgresFixture postgres)
         Assert.True(JsonNode.DeepEquals(JsonNode.Parse(Value), printed), read.ToString());
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_terminal_gets_no_control_character_of_a_value_a_key_or_an_argument()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await postgres.RunAsync("put", "shown", $"C:\\team\n{Title}");
 
         var value = await CliProcess.OnTerminalAsync(["get", "shown", .. postgres.Direct]);

@@ -9,7 +9,7 @@ public abstract class RefillSuite(DatabaseProduct product)
     private static readonly string[] Refill = ["cluster", "refill", "--ignore-silos", "--slot"];
     private static readonly string[] Confirm = ["cluster", "confirm-promotion", "--slot"];
 
-    [SkippableFact]
+    [Fact]
     public async Task Two_replicas_that_are_promoted_and_refilled_in_turn_are_a_quorum_for_a_running_silo()
     {
         await using var cluster = await StartAsync(product, count: 3);
@@ -41,7 +41,7 @@ public abstract class RefillSuite(DatabaseProduct product)
         }
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_refill_touches_no_replica_that_is_needed_and_keeps_the_former_data_until_it_ends()
     {
@@ -75,7 +75,7 @@ public abstract class RefillSuite(DatabaseProduct product)
         Assert.Equal(1, await cluster[1].CountRegistersAsync(Database, "kept"));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_server_that_was_restored_from_a_backup_is_refilled()
     {
@@ -97,7 +97,7 @@ public abstract class RefillSuite(DatabaseProduct product)
         await cluster.AssertKeptAsync("marked");
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task After_two_promotions_an_operator_confirms_the_standby_that_lacks_nothing_and_refills_the_other()
     {
@@ -126,7 +126,7 @@ public abstract class RefillSuite(DatabaseProduct product)
         await cluster.AssertKeptAsync("marked");
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_promotion_during_a_refill_is_confirmed_and_the_refill_continues()
     {
@@ -147,7 +147,7 @@ public abstract class RefillSuite(DatabaseProduct product)
 public sealed class RefillOnPostgres() : RefillSuite(DatabaseProduct.Postgres)
 {
     /// <summary>A view in MySQL names its table, and so shows the new one.</summary>
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Former_tables_stay_while_a_view_depends_on_them()
     {

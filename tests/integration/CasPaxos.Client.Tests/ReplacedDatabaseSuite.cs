@@ -6,7 +6,7 @@ namespace CasPaxos.Client.Tests;
 /// <summary>A silo keeps its quorum when its databases are replaced, or it holds the change up.</summary>
 public abstract class ReplacedDatabaseSuite(DatabaseProduct product)
 {
-    [SkippableFact]
+    [Fact]
     public async Task A_silo_with_data_sources_uses_new_servers_with_the_passwords_of_the_old_ones()
     {
         await using var cluster = await StartAsync(product, count: 5);
@@ -25,7 +25,7 @@ public abstract class ReplacedDatabaseSuite(DatabaseProduct product)
         await cluster.AssertKeptAsync("before", "after");
     }
 
-    [SkippableTheory]
+    [Theory]
     [Trait("Category", "Slow")]
     [InlineData(true)]
     [InlineData(false)]
@@ -57,7 +57,7 @@ public abstract class ReplacedDatabaseSuite(DatabaseProduct product)
         }
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_silo_that_was_overruled_holds_up_the_change_that_would_end_its_quorum()
     {
@@ -75,7 +75,7 @@ public abstract class ReplacedDatabaseSuite(DatabaseProduct product)
         Assert.Equal(1, await cluster[3].CountRegistersAsync(Database, "before"));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Beside_one_unsafe_server_a_silo_starts_and_commands_work_and_replace_it()
     {
@@ -95,7 +95,7 @@ public abstract class ReplacedDatabaseSuite(DatabaseProduct product)
         await cluster.AssertKeptAsync("before");
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_silo_whose_marks_are_not_kept_is_degraded_and_says_why()
     {
@@ -115,7 +115,7 @@ public abstract class ReplacedDatabaseSuite(DatabaseProduct product)
 public sealed class ReplacedDatabaseOnPostgres() : ReplacedDatabaseSuite(DatabaseProduct.Postgres)
 {
     /// <summary>In MySQL, a login that may change registers may store marks too.</summary>
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_silo_with_the_login_of_a_client_is_told_that_it_stores_no_marks()
     {

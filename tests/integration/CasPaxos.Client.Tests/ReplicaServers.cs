@@ -38,7 +38,7 @@ internal sealed class ReplicaServers(DatabaseAdmin[] servers) : IAsyncDisposable
 
     public static async Task<ReplicaServers> StartAsync(DatabaseProduct product, int count)
     {
-        Skip.If(DatabaseAdmin.SkipReasonOf(product) is not null, DatabaseAdmin.SkipReasonOf(product));
+        Skip.For(DatabaseAdmin.SkipReasonOf(product));
         var servers = await Task.WhenAll(Enumerable.Range(0, count).Select(_ => DatabaseAdmin.StartAsync(product)));
         foreach (var (index, server) in servers.Index())
         {

@@ -11,7 +11,7 @@ public sealed class SiloFixture(PostgresFixture postgres) : IAsyncLifetime
     internal TestSilo Silo => _silo!;
 
     /// <inheritdoc/>
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (PostgresBinaries.SkipReason is null)
         {
@@ -20,7 +20,7 @@ public sealed class SiloFixture(PostgresFixture postgres) : IAsyncLifetime
     }
 
     /// <inheritdoc/>
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_silo is not null)
         {
@@ -35,11 +35,11 @@ public sealed class SiloTests(PostgresFixture postgres, SiloFixture fixture) : I
 {
     private TestSilo Silo => fixture.Silo;
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task What_is_not_open_to_clients_is_an_exit_code_of_its_own_and_open_to_who_asks_the_databases()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         const string Key = "membership/cli/reserved";
 
         var put = await Silo.RunAsync("put", Key, "v");
@@ -53,11 +53,11 @@ public sealed class SiloTests(PostgresFixture postgres, SiloFixture fixture) : I
         Assert.Equal(3, direct.ExitCode); // Absent: the put had no effect.
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Every_operation_works_through_a_silo_and_means_the_same()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
 
         var created = await Silo.RunAsync("create", "silo/all/a", "one");
         var again = await Silo.RunAsync("create", "silo/all/a", "two");
@@ -86,11 +86,11 @@ public sealed class SiloTests(PostgresFixture postgres, SiloFixture fixture) : I
         Assert.Equal((3, "absent"), (gone.ExitCode, gone.Field("outcome")));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Silos_are_found_by_the_registers_that_hold_their_membership()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var databases = postgres.Cluster.ConnectionStrings;
         var cluster = Guid.NewGuid().ToString("N");
         await using var silo = await TestSilo.StartAsync(databases, builder => builder
@@ -116,11 +116,11 @@ public sealed class SiloTests(PostgresFixture postgres, SiloFixture fixture) : I
         Assert.DoesNotContain("geheim", unreadable.Errors);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_retry_through_a_silo_is_recognised()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var id = Guid.NewGuid().ToString("N");
 
         var first = await Silo.RunAsync("incr", "silo/once", "--operation-id", id);
@@ -130,10 +130,10 @@ public sealed class SiloTests(PostgresFixture postgres, SiloFixture fixture) : I
         Assert.Equal(("True", "1"), (retry.Field("recovered"), retry.Field("value")));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task The_status_shows_silos_slots_and_where_each_acceptor_is()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
 
         // The status gives each replica only two seconds, whatever the timeout of the command is.
         var text = await Eventually.ReachedAsync(
@@ -155,11 +155,11 @@ public sealed class SiloTests(PostgresFixture postgres, SiloFixture fixture) : I
         Assert.Equal("0", json.Json.GetProperty("silos")[0].GetProperty("slot").ToString());
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_bench_runs_through_a_silo()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
 
         var result = await Silo.RunAsync("bench", "--seconds", "1", "--registers", "4", "--operation", "incr");
 
@@ -168,11 +168,11 @@ public sealed class SiloTests(PostgresFixture postgres, SiloFixture fixture) : I
         Assert.Contains("latency: 50 %", result.Text);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Without_a_majority_nothing_is_changed_and_the_wait_can_be_interrupted()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await postgres.Cluster.Servers[1].KillAsync();
         await postgres.Cluster.Servers[2].KillAsync();
         try
@@ -204,11 +204,11 @@ public sealed class SiloTests(PostgresFixture postgres, SiloFixture fixture) : I
         }
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_cluster_of_another_name_is_a_failure_that_names_the_options()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
 
         var result = await Silo.RunAsync("get", "k", "--cluster-id", "another", "--timeout", "4");
 

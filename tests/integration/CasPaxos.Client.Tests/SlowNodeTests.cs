@@ -22,7 +22,7 @@ public sealed class SlowNodeTests : IAsyncLifetime
     private TimeSpan _gatewayDelay;
     private IHost _host = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.UseOrleans(silo => silo
@@ -45,7 +45,7 @@ public sealed class SlowNodeTests : IAsyncLifetime
         await _host.StartAsync();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _host.StopAsync();
         _host.Dispose();

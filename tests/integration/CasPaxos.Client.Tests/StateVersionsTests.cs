@@ -12,10 +12,10 @@ public sealed class StateVersionsTests(PostgresFixture postgres)
 {
     private const string Prefix = "versioned";
 
-    [SkippableFact]
+    [Fact]
     public async Task States_of_every_form_are_counted_and_the_exit_code_says_whether_an_upgrade_may_go()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var cluster = await PostgresCluster.OpenAsync(
             postgres.Cluster.ConnectionStrings, PatientOptions.Acceptors);
         var registers = new RegisterClient(

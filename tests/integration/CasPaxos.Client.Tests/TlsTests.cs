@@ -13,10 +13,10 @@ public sealed class TlsTests(PostgresFixture postgres)
 {
     private const string Password = "geheim";
 
-    [SkippableFact]
+    [Fact]
     public async Task Only_a_client_that_trusts_the_silo_and_has_a_certificate_gets_in()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var folder = Directory.CreateTempSubdirectory("caspaxos-tls-").FullName;
         try
         {

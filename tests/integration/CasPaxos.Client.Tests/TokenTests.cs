@@ -15,10 +15,10 @@ public sealed class TokenTests(PostgresFixture postgres) : IDisposable
 
     public void Dispose() => _folder.Delete(recursive: true);
 
-    [SkippableFact]
+    [Fact]
     public async Task A_token_comes_from_a_file_or_the_environment_and_opens_what_its_rule_says()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var silo = await TestSilo.StartAsync(postgres.Cluster.ConnectionStrings, builder =>
             builder.AddCasPaxos(options =>
             {

@@ -10,11 +10,11 @@ namespace CasPaxos.Client.Tests;
 /// <summary><c>caspaxos unfence</c> beside a silo whose grains have a single activation.</summary>
 public sealed class UnfenceGrainTests
 {
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Only_idle_grains_without_a_state_lose_their_fences_and_all_grains_go_on()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var slots =
             await PostgresTestCluster.StartAsync(1, server: new PostgresServerOptions { InMemory = true });
         await using var silo = await AdoNetSource.StartSiloAsync(silo => silo

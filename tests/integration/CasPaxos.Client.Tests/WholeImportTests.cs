@@ -37,10 +37,10 @@ public sealed class WholeImportTests
 
     private readonly Guid[] _ids = [.. Enumerable.Range(0, 6).Select(static _ => Guid.NewGuid())];
 
-    [SkippableFact]
+    [Fact]
     public async Task Every_grain_finds_what_it_had_on_PostgreSQL()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var cluster =
             await PostgresTestCluster.StartAsync(1, server: new PostgresServerOptions { InMemory = true });
         var old = await cluster.Servers[0].CreateDatabaseAsync("old");
@@ -53,11 +53,11 @@ public sealed class WholeImportTests
         await MoveAsync(await ReadOldAsync("Npgsql", old), old, cluster.ConnectionStrings[0]);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Every_grain_finds_what_it_had_on_MariaDB_also_from_a_column_of_JSON()
     {
-        Skip.If(MariaDbServer.SkipReason is not null, MariaDbServer.SkipReason);
+        Skip.For(MariaDbServer.SkipReason);
         await using var server = await MariaDbServer.StartAsync();
         await server.CreateStorageAsync("old");
         await server.ExecuteAsync(MariaDbReminders, "old");

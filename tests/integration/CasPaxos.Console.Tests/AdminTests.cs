@@ -9,7 +9,7 @@ using CasPaxos.Testing;
 namespace CasPaxos.Console.Tests;
 
 /// <summary>Uses only the public members of <see cref="CasPaxosAdmin"/>.</summary>
-public sealed class AdminTests : IAsyncLifetime, IDisposable
+public sealed class AdminTests : IAsyncLifetime
 {
     private readonly TestScope _scope = new();
     private TestSilo _silo = null!;
@@ -97,11 +97,11 @@ public sealed class AdminTests : IAsyncLifetime, IDisposable
         Assert.Equal(written.Count, forgets.Sum(static one => one.Deleted.Count));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_program_restores_another_cluster_and_only_then_may_undo_there_from_the_same_backup()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await Tag("ada").SetAsync("right");
         var backup = await BackUpAsync();
         var key = (await _silo.Get<IRegisterClient>().ListAsync(new ListQuery("grains/")))
@@ -118,14 +118,12 @@ public sealed class AdminTests : IAsyncLifetime, IDisposable
         Assert.Single((await direct.PreviewForgetAsync(Tag("ada").GetGrainId())).Deleted);
     }
 
-    public async Task InitializeAsync() => _silo = await _scope.StartSiloAsync(static silo => silo
+    public async ValueTask InitializeAsync() => _silo = await _scope.StartSiloAsync(static silo => silo
         .AddCasPaxosGrainStorage(
             "archive", options => (options.KeyPrefix, options.ExpireAfter) = ("archive", TimeSpan.FromDays(30)))
         .AddCasPaxosLogConsistencyProviderAsDefault().AddCasPaxosJournalStorage().UseTransactions());
 
-    public Task DisposeAsync() => Task.CompletedTask;
-
-    public void Dispose() => _scope.Dispose();
+    public ValueTask DisposeAsync() => _scope.DisposeAsync();
 
     private static async Task FailsAsync(AdminFailure expected, string text, Task work)
     {

@@ -8,14 +8,14 @@ public sealed class AlertTests
 {
     private const string Promtool = "/usr/bin/promtool";
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("check", "prometheus-alerts.yaml")]
     [InlineData("test", "prometheus-alerts.test.yaml")]
     [Trait("Category", "Slow")]
     public async Task The_alerts_are_valid_and_fire_only_when_they_should(string command, string file)
     {
         var isOptional = Environment.GetEnvironmentVariable("CI") is null;
-        Skip.If(!File.Exists(Promtool) && isOptional, "apt-get install prometheus");
+        Assert.SkipWhen(!File.Exists(Promtool) && isOptional, "apt-get install prometheus");
 
         var tool = await Process.RunAndCaptureTextAsync(Promtool, [command, "rules", Checkout.PathOf("deploy", file)]);
 

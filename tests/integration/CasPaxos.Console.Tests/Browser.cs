@@ -17,7 +17,7 @@ internal sealed class Browser : IAsyncDisposable
     public async Task<Visitor> OpenAsync(string page, string? token, string console)
     {
         const string Missing = "Chromium is missing: apt-get install chromium, or set CASPAXOS_CHROMIUM.";
-        Skip.If(Chromium is null && Environment.GetEnvironmentVariable("CI") is null, Missing);
+        Assert.SkipWhen(Chromium is null && Environment.GetEnvironmentVariable("CI") is null, Missing);
         _playwright ??= await Playwright.CreateAsync();
         _browser ??= await _playwright.Chromium.LaunchAsync(
             new() { ExecutablePath = Chromium ?? throw new InvalidOperationException(Missing) });

@@ -20,7 +20,7 @@ public sealed class ChartChangeTests
         ("databases.existingSecret=logins", "the data of shop is in nodes"),
     ];
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Upgrades_keep_what_the_cluster_depends_on_and_only_the_first_installation_initialises()
     {
@@ -59,7 +59,7 @@ public sealed class ChartChangeTests
             plane.RunAsync("get", "secrets", "shop", "shop-tls", "-ojsonpath={.items[*].data}");
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task The_manifest_and_then_the_chart_take_the_last_releases_installation_over_and_restart_no_pod()
     {

@@ -18,10 +18,10 @@ public sealed class ChartDatabaseTests
         "--set=skipChecks={zones,disks,tls,backup,settings},settings.CasPaxos.Timeout=20s",
     ];
 
-    [SkippableFact]
+    [Fact]
     public async Task Silos_without_volumes_serve_and_no_step_after_the_first_init_makes_an_empty_cluster()
     {
-        Skip.If(ReplicaServer.SkipReason is not null, ReplicaServer.SkipReason);
+        Skip.For(ReplicaServer.SkipReason);
         await using var scope = new TestScope();
         await using var plane = new ControlPlane();
         await plane.StartAsync();

@@ -7,9 +7,7 @@ namespace CasPaxos.Console.Tests;
 /// <summary>The chart from its first installation to its second, on the real API server. No pod runs.</summary>
 [Collection(ControlPlane.Collection)]
 [Trait("Category", "Slow")]
-#pragma warning disable CA1001 // xunit disposes it through IAsyncLifetime.
 public sealed class ChartLifeTests : IAsyncLifetime
-#pragma warning restore CA1001
 {
     /// <summary>Helm or Kubernetes returns each of these in another form.</summary>
     private const string Awkward = "nodes.storage.size=2.1Gi,image.tag=57,serviceId=20270103145142123," +
@@ -22,11 +20,11 @@ public sealed class ChartLifeTests : IAsyncLifetime
     private static string LastRelease =>
         Checkout.PathOf("tests", "integration", "CasPaxos.Console.Tests", "Samples", "chart-2300610.tgz");
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync() => await _plane.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _plane.DisposeAsync();
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task No_step_of_its_life_loses_a_node_a_secret_or_the_init(bool byHelm)
@@ -59,7 +57,7 @@ public sealed class ChartLifeTests : IAsyncLifetime
         Assert.Equal(rotated, await shop.SecretsAsync());
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(true, false)]
     [InlineData(false, false)]
     [InlineData(true, true)]
@@ -84,7 +82,7 @@ public sealed class ChartLifeTests : IAsyncLifetime
         Assert.Equal(secrets, await shop.SecretsAsync());
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task The_rights_that_the_last_release_needs_are_enough_for_each_step()
     {
         await _plane.StartAsync();
@@ -117,7 +115,7 @@ public sealed class ChartLifeTests : IAsyncLifetime
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_new_installation_must_fit_volumes_whose_record_is_a_ConfigMap()
     {
         var shop = await StartAsync(byHelm: true, LastRelease);
@@ -133,7 +131,7 @@ public sealed class ChartLifeTests : IAsyncLifetime
         await shop.DeployAsync();
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_upgrade_initialises_after_a_refused_installation_and_never_after_an_init()
     {
         var shop = await StartAsync(byHelm: true);
@@ -151,7 +149,7 @@ public sealed class ChartLifeTests : IAsyncLifetime
         Assert.Empty(await shop.JobsAsync());
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Without_the_policy_a_growth_prints_the_command_that_prevents_a_rollback_across_it()
     {
         var shop = await StartAsync(byHelm: true);
@@ -168,7 +166,7 @@ public sealed class ChartLifeTests : IAsyncLifetime
         Assert.Equal(7, (await shop.SetAsync()).Spec.Replicas);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task The_policy_lets_drained_pods_go_and_keeps_the_ids()
     {
         var shop = await StartAsync(byHelm: false);

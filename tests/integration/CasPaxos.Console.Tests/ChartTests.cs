@@ -6,9 +6,7 @@ namespace CasPaxos.Console.Tests;
 
 /// <summary>The chart with real silos, under Helm and the real API server, controllers and scheduler.</summary>
 [Collection(ControlPlane.Collection)]
-#pragma warning disable CA1001 // xunit disposes it through IAsyncLifetime.
 public sealed class ChartTests : IAsyncLifetime
-#pragma warning restore CA1001
 {
     private const string Patience = "--timeout=15m";
 
@@ -30,9 +28,9 @@ public sealed class ChartTests : IAsyncLifetime
 
     public ChartTests() => _kubelet = new Kubelet(_plane);
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _endOfLoad.CancelAsync();
         await _kubelet.DisposeAsync();
@@ -40,7 +38,7 @@ public sealed class ChartTests : IAsyncLifetime
         _endOfLoad.Dispose();
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task It_is_fit_for_production_and_fails_no_write_in_an_upgrade_beside_a_lost_node_and_in_drains()
     {

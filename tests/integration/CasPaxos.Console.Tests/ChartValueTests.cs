@@ -8,7 +8,7 @@ namespace CasPaxos.Console.Tests;
 [Trait("Category", "Slow")]
 public sealed class ChartValueTests
 {
-    [SkippableTheory]
+    [Theory]
     [InlineData("replicaCount: 5", "replicaCount is no value of this chart. Use one of: admissionPolicy, ")]
     [InlineData("nodes: {storage: {class: a}}", "storage.class is no value of this chart. Use one of: className, size")]
     [InlineData("nodes: {replicas: 2}", "nodes.replicas is 2, but must be a whole number from 3 to 300")]
@@ -66,7 +66,7 @@ public sealed class ChartValueTests
         Assert.DoesNotContain("hidden", output);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task With_databases_no_pod_has_a_claim_and_all_get_the_Secret_and_the_files_of_the_user()
     {
         var (succeeded, output) = await RenderAsync(
@@ -97,7 +97,7 @@ public sealed class ChartValueTests
         });
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Settings_stay_text_and_a_tool_that_only_renders_neither_initialises_nor_replaces_secrets()
     {
         var (succeeded, output) = await RenderAsync(
@@ -116,7 +116,7 @@ public sealed class ChartValueTests
         Assert.Equal([true, true], objects.OfType<V1Secret>().Select(static secret => secret.Immutable == true));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task All_pods_take_the_user_labels_and_annotations_and_digits_stay_digits()
     {
         var (succeeded, output) = await RenderAsync(
@@ -155,7 +155,7 @@ public sealed class ChartValueTests
         });
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_user_that_is_left_to_the_platform_stays_unset_beside_an_empty_value()
     {
         var (succeeded, output) =
@@ -166,7 +166,7 @@ public sealed class ChartValueTests
         Assert.True(pod.Spec.SecurityContext is { RunAsUser: null, FsGroup: null });
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("tls: {http: true}", "https")]
     [InlineData("tls: {http: false}", null)]
     public async Task The_service_tells_a_mesh_that_its_port_has_HTTPS(string values, string? protocol)
@@ -178,7 +178,7 @@ public sealed class ChartValueTests
         Assert.Equal(("http", protocol), (port.Name, port.AppProtocol));
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("backup: {destination: 's3://a/b', encrypt: false}", "s3://a/b#unencrypted")]
     [InlineData("backup: {destination: 's3://a/b', keySecret: key}", "s3://a/b")]
     [InlineData("backup: {existingClaim: claim, encrypt: false}", "/backups")]
@@ -189,7 +189,7 @@ public sealed class ChartValueTests
         Assert.Contains($"{{name: CasPaxos__ContinuousBackup, value: \"{place}\"}}", output);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_second_secret_in_env_takes_the_place_of_that_of_the_chart()
     {
         var (succeeded, output) = await RenderAsync("env: [{name: CasPaxos__Cluster__ClusterSecrets__1, value: a}]");
@@ -199,7 +199,7 @@ public sealed class ChartValueTests
         Assert.Contains("client-next", output);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task The_manifests_are_what_the_chart_generates()
     {
         ControlPlane.SkipIfMissing();
@@ -213,7 +213,7 @@ public sealed class ChartValueTests
                 File.ReadAllText(folder.PathOf(name)), File.ReadAllText(Checkout.PathOf("deploy", name))));
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("templates/caspaxos/values.yaml")]
     [InlineData("templates/caspaxos/Databases/values.yaml")]
     public async Task The_values_of_the_template_are_accepted(string file)

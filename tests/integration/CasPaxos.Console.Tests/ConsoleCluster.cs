@@ -13,9 +13,7 @@ using Orleans.Configuration;
 namespace CasPaxos.Console.Tests;
 
 /// <summary>Three nodes in their own processes, an application's silo in this one, and a browser.</summary>
-#pragma warning disable CA1001 // xunit disposes it through IAsyncLifetime.
 public sealed class ConsoleCluster : IAsyncLifetime
-#pragma warning restore CA1001
 {
     public const string Admin = "admin-0123456789abcdef0123456789abcdef";
 
@@ -55,7 +53,7 @@ public sealed class ConsoleCluster : IAsyncLifetime
     public T Get<T>()
         where T : notnull => Application.Services.GetRequiredService<T>();
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _scope.AddClient(_browser);
         Silos = await SiloProcessCluster.StartNodesAsync(new()
@@ -87,7 +85,7 @@ public sealed class ConsoleCluster : IAsyncLifetime
         await Application.StartAsync();
     }
 
-    public Task DisposeAsync() => _scope.DisposeAsync().AsTask();
+    public ValueTask DisposeAsync() => _scope.DisposeAsync();
 
     public Task PutAsync(string key, string value) => PutAsync(key, Encoding.UTF8.GetBytes(value));
 

@@ -34,7 +34,8 @@ internal sealed class ControlPlane : IAsyncDisposable
     public int NextPort() => _scope.NextPort();
 
     public static void SkipIfMissing() =>
-        Skip.If(Programs is null, "Run scripts/kubernetes.sh, or set CASPAXOS_KUBERNETES; see deploy/README.md.");
+        Assert.SkipWhen(
+            Programs is null, "Run scripts/kubernetes.sh, or set CASPAXOS_KUBERNETES; see deploy/README.md.");
 
     public async Task StartAsync()
     {

@@ -76,11 +76,11 @@ public sealed class DeployTests
                 $"deploy/{name} is out of date. Run scripts/manifests.sh."));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Systemd_accepts_the_unit()
     {
         const string Analyze = "/usr/bin/systemd-analyze";
-        Skip.IfNot(File.Exists(Analyze), "systemd is not installed.");
+        Assert.SkipUnless(File.Exists(Analyze), "systemd is not installed.");
         using var folder = new TemporaryFolder("caspaxos-unit-");
         var unit = await File.ReadAllTextAsync(Checkout.PathOf("deploy", "caspaxos.service"));
         await File.WriteAllTextAsync(

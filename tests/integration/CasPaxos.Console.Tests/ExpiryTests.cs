@@ -12,7 +12,7 @@ public sealed class ExpiryTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new("caspaxos-expiry-");
 
-    [SkippableFact]
+    [Fact]
     public async Task The_preview_and_the_console_show_which_states_are_due_when()
     {
         await using var app = await StartAsync(TimeSpan.FromDays(30));
@@ -40,7 +40,7 @@ public sealed class ExpiryTests : IDisposable
         Assert.Equal("\"basket/new\"", (await app.RunAsync(0, "get", "--state", KeyOf("basket/new"))).Trim());
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Without_a_setting_the_commands_say_so_and_the_preview_tries_one()
     {
@@ -59,7 +59,7 @@ public sealed class ExpiryTests : IDisposable
         Assert.Matches(@"basket +cart +0 +1 +0\n", tried);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_pause_shows_in_the_health_and_an_import_brings_expired_states_back_without_their_age()
     {

@@ -63,7 +63,7 @@ public sealed class ForgetTests(SharedApplication shared) : IDisposable
         Assert.Equal(before, await people[0].DescribeAsync());
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task The_command_shows_a_preview_never_guesses_a_grain_and_says_that_databases_are_not_purged()
     {

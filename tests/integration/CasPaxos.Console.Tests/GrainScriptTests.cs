@@ -7,7 +7,7 @@ namespace CasPaxos.Console.Tests;
 [Collection(nameof(SharedApplication))]
 public sealed class GrainScriptTests(SharedApplication shared)
 {
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task String_keys_with_digits_need_no_option_and_a_repeated_purge_is_told_from_a_misspelt_one()
     {

@@ -10,7 +10,7 @@ public sealed class GrainSelectionTests(SharedApplication shared) : IDisposable
 
     private readonly Testing.TemporaryFolder _folder = new("caspaxos-selection-");
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Each_kind_of_name_leads_to_its_grain()
     {

@@ -5,9 +5,7 @@ namespace CasPaxos.Console.Tests;
 
 /// <summary>The job of the init, and a lost volume, under the real controllers of Kubernetes.</summary>
 [Collection(ControlPlane.Collection)]
-#pragma warning disable CA1001 // xunit disposes it through IAsyncLifetime.
 public sealed class InitJobTests : IAsyncLifetime
-#pragma warning restore CA1001
 {
     private const string Silos = Kubelet.SiloLabel;
 
@@ -16,15 +14,15 @@ public sealed class InitJobTests : IAsyncLifetime
 
     public InitJobTests() => _kubelet = new Kubelet(_plane);
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _kubelet.DisposeAsync();
         await _plane.DisposeAsync();
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task The_job_waits_for_the_pods_initialises_them_and_fails_the_second_time()
     {
@@ -38,7 +36,7 @@ public sealed class InitJobTests : IAsyncLifetime
         Assert.Contains("already initialised", second);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_pod_whose_volume_was_deleted_is_ready_only_when_it_has_been_filled_again()
     {

@@ -10,7 +10,7 @@ namespace CasPaxos.Console.Tests;
 [Collection(nameof(SharedApplication))]
 public sealed class JournaledGrainTests(SharedApplication shared)
 {
-    [SkippableFact]
+    [Fact]
     public async Task The_page_of_grains_finds_and_pages_grains_with_events_and_with_durable_state()
     {
         var app = await shared.GetAsync();

@@ -117,7 +117,7 @@ public sealed class LostDataTests(GuestSilo silo) : IClassFixture<GuestSilo>
 }
 
 /// <summary>A silo on which one grain has stored something in each provider.</summary>
-public sealed class GuestSilo : IAsyncLifetime, IDisposable
+public sealed class GuestSilo : IAsyncLifetime
 {
     private readonly TestScope _scope = new();
 
@@ -133,7 +133,7 @@ public sealed class GuestSilo : IAsyncLifetime, IDisposable
         new HostBuilder().UseOrleans(silo => configure(silo.UseCasPaxosLocalhostCluster(_scope.PathOf("unused"))))
             .Build();
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         Running = await _scope.StartSiloAsync(AddProviders);
         await Running.Client.GetGrain<IGuestGrain>(10).StoreAsync();
@@ -147,9 +147,7 @@ public sealed class GuestSilo : IAsyncLifetime, IDisposable
         });
     }
 
-    public Task DisposeAsync() => Task.CompletedTask;
-
-    public void Dispose() => _scope.Dispose();
+    public ValueTask DisposeAsync() => _scope.DisposeAsync();
 }
 
 public interface IGuestGrain : IGrainWithIntegerKey

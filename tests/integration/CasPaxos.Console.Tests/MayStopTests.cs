@@ -9,7 +9,7 @@ namespace CasPaxos.Console.Tests;
 [Collection(nameof(ConsoleCluster))]
 public sealed class MayStopTests(ConsoleCluster shared)
 {
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task The_console_and_the_metrics_show_the_resources_of_nodes_and_that_one_may_stop()
     {

@@ -23,7 +23,7 @@ internal sealed class OperatedApplication(
 
     public static async Task<OperatedApplication> StartAsync(Action<ISiloBuilder> configure)
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var scope = new TestScope();
         var postgres = scope.AddServer(await PostgresTestCluster.StartAsync());
         var cluster = await scope.StartClusterAsync(
@@ -65,10 +65,10 @@ public sealed class SharedApplication : IAsyncLifetime
 {
     private Task<OperatedApplication>? _started;
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public Task DisposeAsync() =>
-        _started is { IsCompletedSuccessfully: true } ? _started.Result.DisposeAsync().AsTask() : Task.CompletedTask;
+    public ValueTask DisposeAsync() =>
+        _started is { IsCompletedSuccessfully: true } ? _started.Result.DisposeAsync() : ValueTask.CompletedTask;
 
     internal Task<OperatedApplication> GetAsync() => _started ??= OperatedApplication.StartAsync(static silo => silo
         .AddCasPaxosGrainStorageAsDefault().AddCasPaxosLogConsistencyProviderAsDefault().AddCasPaxosJournalStorage()

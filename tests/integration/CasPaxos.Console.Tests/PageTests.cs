@@ -2,7 +2,6 @@ using System.Text;
 using System.Text.RegularExpressions;
 using CasPaxos.Coordination;
 using CasPaxos.Registers;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Console.Tests;
 
@@ -13,7 +12,7 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
 {
     private const string Hostile = "\"'></textarea></title><img src=x onerror=alert(1)><script>alert(1)</script>&amp;";
 
-    [SkippableFact]
+    [Fact]
     public async Task The_cluster_page_shows_the_load_and_a_killed_slot_whose_copy_is_then_repaired()
     {
         await cluster.PutAsync("lagging", "old");
@@ -52,7 +51,7 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
         await Expect(admin.Row("current")).ToHaveCountAsync(3);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_change_of_the_members_has_a_dry_run_and_progress_and_can_be_aborted()
     {
         await Task.WhenAll(Enumerable.Range(0, 600).Select(i => cluster.PutAsync($"ballast/{i}", "")));
@@ -72,7 +71,7 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
         Assert.Contains("ada requested a change of the members, 'abort'", cluster.Silos.Silos[0].ReadLog());
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_register_is_found_followed_edited_against_a_rival_and_deleted()
     {
         await cluster.PutAsync("basket/ada", """{"items":["apples"],"paid":false}""");
@@ -108,7 +107,7 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
         await admin.PressAsync("Create", "This is base64");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task The_way_back_to_the_editor_hides_no_conflict_and_a_notice_ends_with_its_version()
     {
         await cluster.PutAsync("back", "first");
@@ -131,7 +130,7 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
         await Expect(admin.Main).Not.ToContainTextAsync("Applied");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_edit_keeps_every_byte_also_of_a_value_of_one_mebibyte()
     {
         var large = System.Security.Cryptography.RandomNumberGenerator.GetBytes(1024 * 1024);
@@ -152,7 +151,7 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
         Assert.Equal(large, await File.ReadAllBytesAsync(await download.PathAsync()));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_state_in_parts_shows_its_size_and_its_beginning_and_is_downloaded_whole()
     {
         var text = $"the beginning {new string('ü', 600_000)} the end";
@@ -169,7 +168,7 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
         Assert.EndsWith(" the end\"", await File.ReadAllTextAsync(await download.PathAsync()));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_hundred_thousand_registers_are_browsed_page_by_page()
     {
         await using var admin = await cluster.OpenAsync("registers");
@@ -190,7 +189,7 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
         await admin.CheckAsync("registers");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_grain_is_found_by_its_class_and_its_id_with_its_state_and_its_reminder()
     {
         await cluster.Get<IGrainFactory>().GetGrain<IBasketGrain>(42).FillAsync("quinces");
@@ -212,7 +211,7 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
         await admin.CheckAsync("membership");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Locks_are_shown_with_their_waiters_and_an_election_changes_hands()
     {
         await using Coordinator one = NewProcess("worker-1"), two = NewProcess("worker-2");
@@ -230,7 +229,7 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
         await Expect(cells.Nth(3)).ToHaveTextAsync($"{(await next).Token.Number}");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_put_and_a_read_are_drawn_with_their_messages()
     {
         await using var admin = await cluster.OpenAsync("operation");
@@ -252,7 +251,7 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
         await admin.PressAsync("Read", "Proposer to Replica 0: read");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Markup_in_keys_values_names_and_errors_stays_text()
     {
         var (text, key) = (Uri.EscapeDataString(Hostile), $"{Hostile}/../\0\r\n\u202e?#%41+{new string('x', 800)}");

@@ -23,13 +23,14 @@ public sealed class ProxiedWatchTests
         }
         """;
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task An_EventSource_gets_each_state_once_through_a_rolling_restart()
     {
         var chromium = Environment.GetEnvironmentVariable("CASPAXOS_CHROMIUM") ?? "/usr/bin/chromium";
         var isMissing = !File.Exists(Nginx) || !File.Exists(chromium);
-        Skip.If(isMissing && Environment.GetEnvironmentVariable("CI") is null, "apt-get install nginx chromium");
+        Assert.SkipWhen(
+            isMissing && Environment.GetEnvironmentVariable("CI") is null, "apt-get install nginx chromium");
         await using var cluster = await SiloProcessCluster.StartNodesAsync(new()
         {
             Settings = new Dictionary<string, string>

@@ -16,7 +16,7 @@ using Orleans.Transactions.Abstractions;
 namespace CasPaxos.Console.Tests;
 
 /// <summary>A silo with a class of transactional grains for each format. A test can hold their messages.</summary>
-public sealed class PurseSilo : IAsyncLifetime, IDisposable
+public sealed class PurseSilo : IAsyncLifetime
 {
     private static readonly TimeSpan Ample = TimeSpan.FromMinutes(3);
 
@@ -34,7 +34,7 @@ public sealed class PurseSilo : IAsyncLifetime, IDisposable
     /// <summary>True while the application's own serializer cannot read, as if it could not get its keys.</summary>
     public bool LacksKeys { get; set; }
 
-    public async Task InitializeAsync() => _silo = await _scope.StartSiloAsync(silo =>
+    public async ValueTask InitializeAsync() => _silo = await _scope.StartSiloAsync(silo =>
     {
         silo.UseTransactions()
             .Configure<SiloMessagingOptions>(static options => options.ResponseTimeout = Ample)
@@ -68,9 +68,7 @@ public sealed class PurseSilo : IAsyncLifetime, IDisposable
                 ActivatorUtilities.CreateInstance<SystemTextJsonGrainStorageSerializer>(services));
     });
 
-    public Task DisposeAsync() => Task.CompletedTask;
-
-    public void Dispose() => _scope.Dispose();
+    public ValueTask DisposeAsync() => _scope.DisposeAsync();
 
     public IPurseGrain NewPurse(Type grain, int keyLength = 0) => Services.GetRequiredService<IGrainFactory>()
         .GetGrain<IPurseGrain>($"{Guid.NewGuid():N}{new string('k', keyLength)}", grain.FullName);

@@ -7,9 +7,7 @@ namespace CasPaxos.Console.Tests;
 /// <summary>Grows and shrinks the set of pods under the real controllers, as docs/kubernetes.md says.</summary>
 [Collection(ControlPlane.Collection)]
 [UnsupportedOSPlatform("windows")]
-#pragma warning disable CA1001 // xunit disposes it through IAsyncLifetime.
 public sealed class ReplicaTests : IAsyncLifetime
-#pragma warning restore CA1001
 {
     private const string Exec = "kubectl exec caspaxos-0 -- ";
     private const int Registers = 40;
@@ -20,16 +18,16 @@ public sealed class ReplicaTests : IAsyncLifetime
 
     public ReplicaTests() => _kubelet = new Kubelet(_plane);
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _http.Dispose();
         await _kubelet.DisposeAsync();
         await _plane.DisposeAsync();
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task More_replicas_form_a_team_and_drained_pods_leave_and_return_with_their_volumes()
     {
@@ -55,7 +53,7 @@ public sealed class ReplicaTests : IAsyncLifetime
         Assert.Equal(first, (await IdsAsync(6))[..3]); // No pod was restarted for any of this.
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Members_that_were_removed_without_a_drain_stop_only_their_team_and_return_with_their_data()
     {
@@ -70,7 +68,7 @@ public sealed class ReplicaTests : IAsyncLifetime
         await ReadAllAsync(pod: 0);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_rollout_replaces_the_pods_of_two_teams_one_at_a_time_and_the_budget_protects_the_others()
     {

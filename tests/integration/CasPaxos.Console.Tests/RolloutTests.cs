@@ -17,7 +17,7 @@ public sealed class RolloutTests
     private readonly Task[] _restarts = [Task.CompletedTask, Task.CompletedTask, Task.CompletedTask];
     private readonly List<int> _replaced = [];
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_rollout_never_takes_a_second_node_down_and_all_pods_start_without_waiting_for_each_other()
     {

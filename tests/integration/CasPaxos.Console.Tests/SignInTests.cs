@@ -9,7 +9,7 @@ namespace CasPaxos.Console.Tests;
 [Collection(nameof(ConsoleCluster))]
 public sealed class SignInTests(ConsoleCluster cluster)
 {
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task The_cookie_is_closed_to_scripts_and_other_sites_and_is_useless_after_signing_out()
     {
@@ -31,7 +31,7 @@ public sealed class SignInTests(ConsoleCluster cluster)
         Assert.Equal(HttpStatusCode.Unauthorized, await GetAsync($"{cluster.Url}cluster", stolen));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_form_needs_its_proof_and_must_come_from_the_console()
     {
@@ -47,7 +47,7 @@ public sealed class SignInTests(ConsoleCluster cluster)
         Assert.Equal(200, await PostAsync(admin, Save));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_tenant_sees_only_its_keys_and_no_names_and_changes_nothing()
     {
@@ -66,7 +66,7 @@ public sealed class SignInTests(ConsoleCluster cluster)
         }
     }
 
-    [SkippableTheory]
+    [Theory]
     [Trait("Category", "Slow")]
     [InlineData(ConsoleCluster.Tenant, "membership")]
     [InlineData(ConsoleCluster.Operator, "registers")]
@@ -81,7 +81,7 @@ public sealed class SignInTests(ConsoleCluster cluster)
         }
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task An_open_page_says_when_it_is_out_of_date_and_closes_when_its_token_is_revoked()
     {

@@ -18,7 +18,7 @@ public sealed class StreamToolTests
     private readonly ConcurrentQueue<string> _received = [];
     private volatile bool _isMended;
 
-    [SkippableFact]
+    [Fact]
     public async Task Dead_letters_are_shown_resent_and_discarded_with_the_console_and_the_command_line()
     {
         await using var app = await OperatedApplication.StartAsync(AddStreams);

@@ -18,7 +18,7 @@ public sealed class StuckToolTests
 
     private const string Provider = "operated";
 
-    [SkippableFact]
+    [Fact]
     public async Task A_stuck_consumer_is_shown_skipped_and_moved_with_the_command_line_and_the_console()
     {
         await using var app = await OperatedApplication.StartAsync(AddStreams);

@@ -7,9 +7,7 @@ using CasPaxos.Testing;
 namespace CasPaxos.Console.Tests;
 
 /// <summary>What console, top, HTTP and metrics say while three nodes grow to six, and while a team fails.</summary>
-#pragma warning disable CA1001 // xunit disposes it through IAsyncLifetime.
 public sealed class TeamTests : IAsyncLifetime
-#pragma warning restore CA1001
 {
     /// <summary>At one register a second, their hand-over lasts longer than any wait.</summary>
     private const int Registers = 1200;
@@ -18,7 +16,7 @@ public sealed class TeamTests : IAsyncLifetime
     private readonly Browser _browser = new();
     private SiloProcessCluster _cluster = null!;
 
-    public async Task InitializeAsync() => _cluster = await SiloProcessCluster.StartNodesAsync(new()
+    public async ValueTask InitializeAsync() => _cluster = await SiloProcessCluster.StartNodesAsync(new()
     {
         Silos = 6,
         Settings = new Dictionary<string, string>(ConsoleCluster.Rules)
@@ -33,14 +31,14 @@ public sealed class TeamTests : IAsyncLifetime
         },
     });
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _browser.DisposeAsync();
         await _cluster.DisposeAsync();
         await _scope.DisposeAsync();
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Teams_are_shown_from_their_hand_over_until_they_are_drained()
     {

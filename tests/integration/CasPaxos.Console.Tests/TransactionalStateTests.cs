@@ -39,7 +39,7 @@ public sealed class TransactionalStateTests(PurseSilo silo) : IClassFixture<Purs
     public async Task It_does_so_from_a_continuous_backup()
     {
         using var folder = new TemporaryFolder("caspaxos-place-");
-        using var own = new PurseSilo { Place = folder.PathOf("place") };
+        await using var own = new PurseSilo { Place = folder.PathOf("place") };
         await own.InitializeAsync();
         var (a, b) = (own.NewPurse(typeof(JsonPurseGrain)), own.NewPurse(typeof(JsonPurseGrain)));
         DateTimeOffset at;

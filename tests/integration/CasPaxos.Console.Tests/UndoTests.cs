@@ -18,7 +18,7 @@ public sealed class UndoTests : IDisposable
 
     private string Place => _folder.PathOf("place");
 
-    [SkippableFact]
+    [Fact]
     public async Task An_undo_brings_back_all_of_one_active_grain_and_nothing_of_its_neighbour()
     {
         await using var app = await StartAsync();
@@ -59,7 +59,7 @@ public sealed class UndoTests : IDisposable
             (await app.Browser.GetAsync("history?type=ledger&id=1&at=2001-01-01")).StatusCode);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task An_undo_takes_a_whole_type_or_one_key_and_never_guesses_a_grain()
     {
@@ -86,7 +86,7 @@ public sealed class UndoTests : IDisposable
             ((await app.RunAsync(0, "get", "limit")).Trim(), (await app.RunAsync(0, "get", "limits")).Trim()));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_grain_that_writes_only_when_it_deactivates_does_not_bring_the_damage_back()
     {

@@ -9,10 +9,11 @@ internal sealed class BlockedPool : MemoryCluster
 
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(12);
 
-    private static void Main(string[] args)
+    public static Task<int> RunAsync(string[] _)
     {
         using var cluster = new BlockedPool();
-        Console.WriteLine(args is [Command] ? cluster.Run() : "Run the tests with 'dotnet test'.");
+        Console.WriteLine(cluster.Run());
+        return Task.FromResult(0);
     }
 
     private static int ReadMinimum()

@@ -16,7 +16,7 @@ public abstract class DistributedLockSuite
 
     private IDistributedLock Lock => Provider.CreateLock(Name);
 
-    [SkippableFact]
+    [Fact]
     public void A_lock_is_exclusive_and_not_reentrant_and_may_be_disposed_twice()
     {
         var mutex = Lock;
@@ -34,7 +34,7 @@ public abstract class DistributedLockSuite
         Assert.Throws<ObjectDisposedException>(() => first.HandleLostToken);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_wait_ends_with_its_timeout_or_its_token_and_leaves_the_lock_free()
     {
         await using (await Lock.AcquireAsync())
@@ -48,7 +48,7 @@ public abstract class DistributedLockSuite
         await using var free = await Lock.AcquireAsync(TimeSpan.FromMinutes(3));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Concurrent_callers_take_turns()
     {
         var (mutex, count) = (Lock, 0);
@@ -64,7 +64,7 @@ public abstract class DistributedLockSuite
         Assert.Equal(20, count);
     }
 
-    [SkippableFact]
+    [Fact]
     public void Any_names_are_different_locks_and_invalid_arguments_are_refused()
     {
         string[] names = ["", "a", "A", "\0", "😀", "orleans/a", "\ud800", new('x', 5000), new('x', 5001)];
@@ -78,7 +78,7 @@ public abstract class DistributedLockSuite
         Assert.Throws<ArgumentOutOfRangeException>(() => Lock.Acquire(TimeSpan.FromSeconds(int.MaxValue)));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Readers_share_a_lock_but_do_not_pass_a_waiting_writer()
     {
         var both = ((IDistributedReaderWriterLockProvider)Provider).CreateReaderWriterLock(Name);
@@ -97,12 +97,12 @@ public abstract class DistributedLockSuite
         Assert.Null(both.TryAcquireReadLock());
     }
 
-    [SkippableFact]
+    [Fact]
     public Task Synchronous_calls_do_not_need_the_scheduler_that_they_block() => Task.Factory.StartNew(
         () => Lock.Acquire().Dispose(), default, default, new ConcurrentExclusiveSchedulerPair().ExclusiveScheduler)
         .WaitAsync(TimeSpan.FromMinutes(3));
 
-    [SkippableFact]
+    [Fact]
     public async Task A_handle_reports_its_loss()
     {
         var handle = await Lock.AcquireAsync();
@@ -123,7 +123,7 @@ public sealed class CasPaxosProviderTests(Silos silos) : DistributedLockSuite
 {
     protected override CasPaxosSynchronizationProvider Provider => new(silos.Get<IRegisterLock>(-1));
 
-    [SkippableFact]
+    [Fact]
     public void A_semaphore_has_so_many_holders()
     {
         var semaphore = Provider.CreateSemaphore(Name, maxCount: 2);
@@ -144,7 +144,7 @@ public sealed class CasPaxosProviderTests(Silos silos) : DistributedLockSuite
 public sealed class PostgresProviderTests(Silos silos) : DistributedLockSuite
 {
     protected override IDistributedLockProvider Provider => PostgresBinaries.SkipReason is { } missing
-        ? throw new SkipException(missing)
+        ? throw Xunit.Sdk.SkipException.ForSkip(missing)
         : new PostgresDistributedSynchronizationProvider(
             $"{silos.Postgres.Servers[0].ConnectionString()};Application Name={Name}");
 

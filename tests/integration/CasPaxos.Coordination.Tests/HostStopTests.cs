@@ -10,7 +10,7 @@ namespace CasPaxos.Coordination.Tests;
 [Collection(nameof(Silos))]
 public sealed class HostStopTests(Silos silos)
 {
-    [SkippableTheory]
+    [Theory]
     [InlineData("stopped client")]
     [InlineData("stopped silo")]
     public async Task A_host_that_stops_frees_its_open_handles_and_ends_its_waiters(string name)

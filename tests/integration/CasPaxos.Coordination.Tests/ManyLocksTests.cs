@@ -14,8 +14,8 @@ public sealed class ManyLocksTests : MemoryCluster
         var kept = await process.Locks.AcquireAsync("kept");
         using var stop = new CancellationTokenSource();
         process.CutOff();
-        var calls = ManyAsync(
-            5000, i => Record.ExceptionAsync(() => process.Locks.AcquireAsync($"{i}", options: null, stop.Token)));
+        var calls = ManyAsync(5000, async i =>
+            await Record.ExceptionAsync(() => process.Locks.AcquireAsync($"{i}", options: null, stop.Token)));
         await Eventually.HoldsAsync(() => Task.FromResult(process.Writes.Count >= 100));
 
         await stop.CancelAsync();
@@ -65,7 +65,7 @@ public sealed class ManyLocksTests : MemoryCluster
         await process.Locks.AcquireAsync("kept");
         var timeout = new TaskCompletionSource<Outcome>();
         process.Network = _ => timeout.Task;
-        var calls = ManyAsync(1000, i => Record.ExceptionAsync(() => process.Locks.TryAcquireAsync($"{i}")));
+        var calls = ManyAsync(1000, i => Record.ExceptionAsync(() => process.Locks.TryAcquireAsync($"{i}")).AsTask());
         await Eventually.HoldsAsync(() => Task.FromResult(process.Writes.Count >= 130));
         await Task.Delay(200); // The others reach the queue.
 

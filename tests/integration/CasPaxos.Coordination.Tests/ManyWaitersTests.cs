@@ -117,8 +117,8 @@ public sealed class ManyWaitersTests : MemoryCluster
         await QueuedAsync(holder, 2);
         await Eventually.HoldsAsync(() => Task.FromResult(!process.Reads.IsEmpty)); // It knows that it waits.
         using var stop = new CancellationTokenSource();
-        var cancelled = ManyAsync(
-            3000, _ => Record.ExceptionAsync(() => process.Locks.AcquireAsync("lock", Exclusive, stop.Token)));
+        var cancelled = ManyAsync(3000, async _ =>
+            await Record.ExceptionAsync(() => process.Locks.AcquireAsync("lock", Exclusive, stop.Token)));
         var expired = ManyAsync(3000, i => process.Locks.TryAcquireAsync("lock", TimeSpan.FromTicks(1 + (100 * i))));
         var last = process.Locks.AcquireAsync("lock");
 

@@ -21,7 +21,7 @@ public sealed class PunctualityTests : MemoryCluster
         using var stop = new CancellationTokenSource(cancels ? Brief : Timeout.InfiniteTimeSpan);
         process.CutOff();
 
-        var failures = await ManyAsync(300, i => Record.ExceptionAsync(() => process.Locks
+        var failures = await ManyAsync(300, async i => await Record.ExceptionAsync(() => process.Locks
             .TryAcquireAsync(i < 3 ? "lock" : $"{i}", cancels ? Patience : Brief, null, stop.Token)
             .WaitAsync(Patience / 6)));
 

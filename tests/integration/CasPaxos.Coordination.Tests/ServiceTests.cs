@@ -10,7 +10,7 @@ namespace CasPaxos.Coordination.Tests;
 [Collection(nameof(Silos))]
 public sealed class ServiceTests(Silos silos)
 {
-    [SkippableFact]
+    [Fact]
     public async Task A_watch_that_resumes_on_other_silos_is_ordered_unique_and_complete()
     {
         var key = new RegisterKey("counter");
@@ -34,7 +34,7 @@ public sealed class ServiceTests(Silos silos)
         await watches.WaitAsync(TimeSpan.FromMinutes(3));
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("silo/", 1)]
     [InlineData("client/", -1)]
     public async Task A_prefix_is_delivered_whole_then_synced_then_change_by_change(string prefix, int place)
@@ -55,7 +55,7 @@ public sealed class ServiceTests(Silos silos)
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_client_can_neither_watch_nor_lock_what_is_reserved()
     {
         var (client, writer) = (silos.Get<Coordinator>(-1), silos.Get<IRegisterClient>(0));
@@ -74,7 +74,7 @@ public sealed class ServiceTests(Silos silos)
         await Assert.ThrowsAsync<UnauthorizedAccessException>(() => client.EndSessionAsync("orleans/a"));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_lease_is_renewed_on_any_silo_and_is_invalid_after_its_release()
     {
         var (one, other) = (silos.Get<ILeaseProvider>(0), silos.Get<ILeaseProvider>(1));
@@ -90,7 +90,7 @@ public sealed class ServiceTests(Silos silos)
         Assert.Equal(ResponseCode.InvalidToken, (await one.Renew("a", held))[0].StatusCode);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Silos_free_the_lock_of_a_dead_owner_although_nobody_waits_for_it()
     {
         var locks = silos.Get<Coordinator>(0);
@@ -102,7 +102,7 @@ public sealed class ServiceTests(Silos silos)
         await Eventually.HoldsAsync(async () => await locks.ReadLockAsync("abandoned") is []);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public Task The_queue_balancer_of_Orleans_leases_all_queues() => Eventually.HoldsAsync(async () =>
         await silos.Get<IRegisterClient>(0).ListAllAsync($"{ReservedKeys.Locks}leases/")

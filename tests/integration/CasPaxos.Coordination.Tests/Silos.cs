@@ -20,7 +20,7 @@ public sealed class Silos : ServiceCluster, IAsyncLifetime
         });
 
     /// <summary>Gives the client the same long timeout as the silos. It reads its options at every call.</summary>
-    async Task IAsyncLifetime.InitializeAsync()
+    async ValueTask IAsyncLifetime.InitializeAsync()
     {
         await InitializeAsync();
         if (PostgresBinaries.SkipReason is null)
@@ -33,7 +33,7 @@ public sealed class Silos : ServiceCluster, IAsyncLifetime
     public T Get<T>(int silo)
         where T : notnull
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         return (silo < 0 ? Cluster.Client.ServiceProvider : Cluster.Silos[silo].ServiceProvider)
             .GetRequiredService<T>();
     }

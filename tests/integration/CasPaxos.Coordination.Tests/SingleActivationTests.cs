@@ -20,7 +20,7 @@ public sealed class SingleActivationTests(Silos silos)
 
     private ISoleGrain Grain => silos.Get<IGrainFactory>(-1).GetGrain<ISoleGrain>(_id);
 
-    [SkippableFact]
+    [Fact]
     public async Task A_second_activation_waits_and_after_its_read_the_first_cannot_write()
     {
         var first = FencingToken.Parse(await Grain.TermAsync());
@@ -43,7 +43,7 @@ public sealed class SingleActivationTests(Silos silos)
         await rival.StopAsync();
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task An_activation_that_has_lost_its_lock_ends()
     {
@@ -59,7 +59,7 @@ public sealed class SingleActivationTests(Silos silos)
         await rival.StopAsync();
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_large_state_is_fenced_too()
     {
         Assert.Equal(0, await Grain.SwapNotesAsync(1_100_000));
@@ -76,7 +76,7 @@ public sealed class SingleActivationTests(Silos silos)
         Assert.Contains("fenced", refusal.Message);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_call_is_refused_once_the_lock_is_not_held()
     {
         await SoleGrain.Contexts[await Grain.TermAsync()].GetComponent<LockHandle>()!.ReleaseAsync();
@@ -86,7 +86,7 @@ public sealed class SingleActivationTests(Silos silos)
         Assert.Equal(1, await Grain.AddAsync());
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_migration_releases_the_lock_first_and_so_does_an_activation_that_fails()
     {
         SoleGrain.Failing = _id;
@@ -102,7 +102,7 @@ public sealed class SingleActivationTests(Silos silos)
         Assert.Equal(target, SoleGrain.Contexts[await grain.TermAsync()].Address.SiloAddress);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_migration_does_not_bring_old_state_past_another_holder()
     {
         var before = SoleGrain.Contexts[await Grain.TermAsync()];
@@ -120,7 +120,7 @@ public sealed class SingleActivationTests(Silos silos)
         Assert.Equal(0, await Grain.CountAsync());
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task An_activation_that_cannot_end_gives_its_lock_up()
     {

@@ -13,7 +13,7 @@ public sealed class TurnTests(Silos silos)
 
     private readonly string _name = $"{Guid.NewGuid():N}";
 
-    [SkippableFact]
+    [Fact]
     public async Task A_silo_does_not_report_the_changes_of_a_queue_before_the_turn_or_the_end_of_the_wait()
     {
         var (registers, key) = (silos.Get<IRegisterClient>(0), CoordinationKeys.OfLock(_name));
@@ -38,7 +38,7 @@ public sealed class TurnTests(Silos silos)
             && LockQueue.Read(granted.State)[0].Id == ids[1]);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Many_clients_take_turns_with_rising_tokens()
     {
         var clients = Enumerable.Range(0, 5).Select(_ => new Coordinator(

@@ -73,7 +73,7 @@ public sealed class AdoNetHousekeepingTests(ProgramDatabases databases) : IClass
         }
         """;
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_large_state_is_stored_expires_and_leaves_the_tables()
     {

@@ -16,10 +16,10 @@ public sealed class AspireDatabaseTests : IDisposable
 
     public void Dispose() => _scope.Dispose();
 
-    [SkippableFact]
+    [Fact]
     public async Task Only_the_first_local_run_initialises_and_a_later_one_reports_a_loss()
     {
-        Skip.If(ReplicaServer.SkipReason is not null, ReplicaServer.SkipReason);
+        Skip.For(ReplicaServer.SkipReason);
         var servers = await ReplicaServer.StartAllAsync(_scope, ReplicaServer.TwoProducts);
         var postgres = (PostgresServer)servers[1].Server;
 

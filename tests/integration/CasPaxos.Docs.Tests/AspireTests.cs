@@ -71,11 +71,11 @@ public sealed class AspireTests : IDisposable
         Assert.Empty(Directory.GetFiles(data, "registers.db", SearchOption.AllDirectories));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task An_AppHost_runs_three_silos_and_a_client_on_databases_and_keeps_their_state()
     {
-        Skip.If(ReplicaServer.SkipReason is not null, ReplicaServer.SkipReason);
+        Skip.For(ReplicaServer.SkipReason);
         await BuildAsync();
         var servers = await ReplicaServer.StartAllAsync(_scope, ReplicaServer.TwoProducts);
         var (data, port) = (_scope.PathOf("data"), _scope.NextPorts(10));

@@ -17,7 +17,7 @@ internal static class CapacityLoad
     /// of its own, because other tests take and free memory too.
     /// </summary>
     /// <param name="arguments">The numbers of <see cref="WriteAsync"/>.</param>
-    public static async Task Main(string[] arguments)
+    public static async Task<int> RunAsync(string[] arguments)
     {
         var numbers = Array.ConvertAll(arguments, text => int.Parse(text, CultureInfo.InvariantCulture));
         await using var scope = new TestScope();
@@ -45,6 +45,7 @@ internal static class CapacityLoad
         }
 
         Console.WriteLine(new FileInfo(options.Path).Length);
+        return 0;
     }
 
     /// <summary>Writes random values to the same random keys, so many times.</summary>

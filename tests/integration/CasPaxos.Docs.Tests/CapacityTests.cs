@@ -5,7 +5,6 @@ using System.Text.RegularExpressions;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
-using Xunit.Abstractions;
 using static System.FormattableString;
 using static CasPaxos.Docs.Tests.CapacityLoad;
 
@@ -37,12 +36,12 @@ public sealed class CapacityTests(ITestOutputHelper output)
         Compare($"node's data file, {(_variables["R"] <= 512 ? "small" : "large")}", sizes[3]);
     }
 
-    [SkippableTheory]
+    [Theory]
     [MemberData(nameof(Loads))]
     [Trait("Category", "Slow")]
     public async Task A_database_needs_the_disk_and_the_log_that_the_page_says(int count, int bytes, int changes)
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var postgres = await PostgresTestCluster.StartAsync(slots: 1, server: new()
         {
             InMemory = true,
@@ -59,11 +58,11 @@ public sealed class CapacityTests(ITestOutputHelper output)
         Compare("WAL of a database", await AskAsync(postgres, "pg_current_wal_lsn() - '0/0'") - before);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Silos_open_no_more_connections_than_the_page_says()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var postgres = await PostgresTestCluster.StartAsync(server: new() { InMemory = true });
         await using var silos = await SiloProcessCluster.StartAsync(postgres, new() { MembershipInRegisters = true });
         await using var clients = await SiloClients.OfAllAsync(silos, 1);

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.Versioning;
 using CasPaxos.Testing;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Docs.Tests;
 
@@ -106,12 +105,12 @@ public sealed class CommandTests(ITestOutputHelper output)
         }
     }
 
-    [SkippableTheory]
+    [Theory]
     [Trait("Category", "Slow")]
     [MemberData(nameof(Pages))]
     public async Task Every_command_block_of_a_page_does_what_the_page_says(string page, string manual)
     {
-        Skip.If(PageReader.NeedsPostgres(page) && PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PageReader.NeedsPostgres(page) ? PostgresBinaries.SkipReason : null);
         await using var reader = await PageReader.OfAsync(page);
 
         foreach (var block in ListRunnable(Manual.Named(manual), page))

@@ -214,7 +214,7 @@ internal sealed class PageReader : IAsyncDisposable
     /// <summary>Replaces folders and ports, because those of the page may be in use on this machine.</summary>
     private static PageReader OfDatabases()
     {
-        Skip.If(MariaDbServer.SkipReason is not null, MariaDbServer.SkipReason);
+        Skip.For(MariaDbServer.SkipReason);
         var shell = new PageShell();
         return new PageReader(shell, [.. Of("shop", "--port=", "560"), .. Of("try", "-p ", "550")]);
 

@@ -21,7 +21,7 @@ public sealed class ProgramDatabases : IAsyncLifetime
     /// <summary>Creates an empty database on each server. Skips the test if PostgreSQL is missing.</summary>
     public async Task<string[]> CreateAsync()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         while (_servers.Count < 3)
         {
             _servers.Add(await PostgresServer.StartAsync(new() { InMemory = true }));
@@ -31,7 +31,8 @@ public sealed class ProgramDatabases : IAsyncLifetime
         return await Task.WhenAll(_servers.Select(server => server.CreateDatabaseAsync(name)));
     }
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public Task DisposeAsync() => Task.WhenAll(_servers.Select(server => server.DisposeAsync().AsTask()));
+    public async ValueTask DisposeAsync() =>
+        await Task.WhenAll(_servers.Select(server => server.DisposeAsync().AsTask()));
 }

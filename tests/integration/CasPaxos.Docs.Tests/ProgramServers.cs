@@ -138,7 +138,7 @@ internal sealed class ProgramServers : IAsyncDisposable
     /// <summary>Provides three initialised MariaDB servers, and a silo on them if the program is a client.</summary>
     private async Task AddMariaDbAsync()
     {
-        Skip.If(MariaDbServer.SkipReason is not null, MariaDbServer.SkipReason);
+        Skip.For(MariaDbServer.SkipReason);
         List<string> replicas = [];
         while (replicas.Count < 3)
         {

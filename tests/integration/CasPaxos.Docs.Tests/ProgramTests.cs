@@ -60,12 +60,12 @@ public sealed partial class ProgramTests(ProgramDatabases databases) : IClassFix
     [Fact]
     public Task The_program_of_a_view_prints_its_sum_at_both_starts() => RunTwiceAsync(Programs[View]);
 
-    [SkippableTheory]
+    [Theory]
     [Trait("Category", "Slow")]
     [MemberData(nameof(Others))]
     public Task A_program_prints_what_its_page_says_at_both_starts(string name) => RunTwiceAsync(Programs[name]);
 
-    [SkippableTheory]
+    [Theory]
     [Trait("Category", "Slow")]
     [InlineData(View)]
     [InlineData("docs/administration.md 1")]
@@ -93,7 +93,7 @@ public sealed partial class ProgramTests(ProgramDatabases databases) : IClassFix
             .Replace("[GenerateSerializer]\npublic sealed record", "public sealed record"));
 
     /// <summary>The page adds it to the first program of event sourcing.</summary>
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task The_example_of_a_projection_gets_a_row_for_each_deposit()
     {

@@ -1,6 +1,5 @@
 using System.Runtime.Versioning;
 using CasPaxos.Testing;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Docs.Tests;
 

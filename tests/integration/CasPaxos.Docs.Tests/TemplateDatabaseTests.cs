@@ -8,14 +8,14 @@ namespace CasPaxos.Docs.Tests;
 [UnsupportedOSPlatform("windows")]
 public sealed class TemplateDatabaseTests
 {
-    [SkippableTheory]
+    [Theory]
     [Trait("Category", "Slow")]
     [InlineData("mariadb", DatabaseProduct.MariaDb, "apt-get install mariadb-server")]
     [InlineData("postgres", DatabaseProduct.Postgres, "apt-get install postgresql")]
     public async Task The_application_runs_its_own_servers_hides_no_loss_and_initialises_no_others(
         string store, DatabaseProduct product, string remedy)
     {
-        Skip.If(ReplicaServer.SkipReason is not null, ReplicaServer.SkipReason);
+        Skip.For(ReplicaServer.SkipReason);
         await using var shell = await NewUser.OpenShellAsync();
         await shell.SucceedAsync("dotnet nuget add source ~/caspaxos-feed && dotnet new install CasPaxos.Templates");
         Assert.DoesNotContain(": warning ", await shell.SucceedAsync(

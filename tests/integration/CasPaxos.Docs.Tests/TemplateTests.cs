@@ -54,7 +54,7 @@ public sealed class TemplateTests
         Assert.Equal("", (await RunAsync(shell, ask)).Trim());
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task The_application_keeps_its_data_passes_its_test_and_runs_on_Windows_and_in_production()
     {
@@ -84,7 +84,7 @@ public sealed class TemplateTests
 
     private static async Task RunOnWindowsAsync(string assembly)
     {
-        Skip.If(WindowsMachine.SkipReason is not null, WindowsMachine.SkipReason);
+        Skip.For(WindowsMachine.SkipReason);
         await using var scope = new TestScope();
         var windows = scope.AddServer(new WindowsMachine());
         await windows.InstallAsync("app", assembly);

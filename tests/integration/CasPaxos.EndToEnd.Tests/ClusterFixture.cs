@@ -11,12 +11,12 @@ public sealed class ClusterFixture : IAsyncLifetime
     {
         get
         {
-            Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+            Skip.For(PostgresBinaries.SkipReason);
             return _cluster!;
         }
     }
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (PostgresBinaries.SkipReason is null)
         {
@@ -24,7 +24,7 @@ public sealed class ClusterFixture : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_cluster is not null)
         {

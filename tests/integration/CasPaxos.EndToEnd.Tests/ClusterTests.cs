@@ -12,7 +12,7 @@ namespace CasPaxos.EndToEnd.Tests;
 /// <summary>Registers over three real servers.</summary>
 public sealed class ClusterTests(ClusterFixture fixture) : IClassFixture<ClusterFixture>
 {
-    [SkippableFact] // Trap T-O2
+    [Fact] // Trap T-O2
     public async Task Of_two_first_writers_exactly_one_wins_a_hundred_times()
     {
         await using var clients = await TestClients.OpenPatientAsync(fixture.Cluster, 2);
@@ -31,7 +31,7 @@ public sealed class ClusterTests(ClusterFixture fixture) : IClassFixture<Cluster
         clients.AssertLinearizable();
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Values_of_every_size_up_to_the_limit_come_back_as_they_were()
     {
         await using var clients = await TestClients.OpenPatientAsync(fixture.Cluster, 2);
@@ -51,7 +51,7 @@ public sealed class ClusterTests(ClusterFixture fixture) : IClassFixture<Cluster
         clients.AssertLinearizable();
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Listing_erasing_and_writing_again_work_on_servers()
     {
         await using var clients = await TestClients.OpenPatientAsync(fixture.Cluster, 1);
@@ -78,12 +78,12 @@ public sealed class ClusterTests(ClusterFixture fixture) : IClassFixture<Cluster
         clients.AssertLinearizable();
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     [Trait("Category", "Timing")]
     public async Task With_a_majority_down_operations_end_as_unavailable_in_time_and_nothing_is_applied_later()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var cluster = await PostgresTestCluster.StartAsync();
         var timeout = TimeSpan.FromSeconds(2);
         var options = new RegisterClientOptions { Timeout = timeout };
@@ -116,7 +116,7 @@ public sealed class ClusterTests(ClusterFixture fixture) : IClassFixture<Cluster
         later.AssertLinearizable();
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_connection_lost_between_statement_and_reply_gives_the_truth_or_unknown()
     {
         await using var proxied = await ProxiedCluster.OpenAsync(fixture.Cluster);
@@ -145,7 +145,7 @@ public sealed class ClusterTests(ClusterFixture fixture) : IClassFixture<Cluster
         clients.AssertLinearizable();
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Timing")]
     public async Task A_slow_server_slows_nobody()
     {
@@ -169,11 +169,11 @@ public sealed class ClusterTests(ClusterFixture fixture) : IClassFixture<Cluster
         Assert.True(verdict is CheckResult.Linearizable, verdict.ToString());
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_wiped_server_does_not_answer_for_the_one_it_was()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var cluster = await PostgresTestCluster.StartAsync();
         await using var clients = await TestClients.OpenAsync(cluster, 1);
         await clients.Recorded[0].PutAsync(new RegisterKey("a"), Bytes("x"));

@@ -2,7 +2,6 @@ using CasPaxos.Checker;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using CasPaxos.Testing.Load;
-using Xunit.Abstractions;
 
 namespace CasPaxos.EndToEnd.Tests;
 
@@ -22,26 +21,26 @@ public sealed class FaultTests(ITestOutputHelper output)
     /// <summary>Longest time of an operation without any fault, on a machine that is not busy.</summary>
     private static readonly TimeSpan Ordinary = TimeSpan.FromMilliseconds(200);
 
-    [SkippableFact]
+    [Fact]
     public Task A_server_is_stopped_and_started_again() => UnderLoadAsync(
         server => server.StopAsync(), server => server.RestartAsync());
 
-    [SkippableFact]
+    [Fact]
     public Task A_server_is_killed_with_9_and_started_again() => UnderLoadAsync(
         server => server.KillAsync(), server => server.RestartAsync());
 
-    [SkippableFact] // T-O7
+    [Fact] // T-O7
     public Task A_server_is_paused_and_resumed() => UnderLoadAsync(
         server => server.PauseAsync(), server => server.ResumeAsync());
 
-    [SkippableFact]
+    [Fact]
     public Task A_server_has_no_room_on_its_disk_and_gets_some() => UnderLoadAsync(
         server => server.FillDiskAsync(), server => server.FreeDiskAsync(), smallDisk: true);
 
-    [SkippableFact]
+    [Fact]
     public async Task One_server_after_the_other_is_killed_and_started_again()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var cluster = await PostgresTestCluster.StartAsync();
         await using var clients = await TestClients.OpenAsync(cluster, 3, LongTimeout);
         var load = new MixedLoad(clients.Clients, registers: 60, workers: 12, seed: 5);
@@ -65,10 +64,10 @@ public sealed class FaultTests(ITestOutputHelper output)
         AssertGood(load.Meter, stalls, pace);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task With_every_server_up_deleting_and_erasing_go_on_under_load()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var cluster = await PostgresTestCluster.StartAsync();
         await using var clients = await TestClients.OpenAsync(cluster, 3, LongTimeout);
         var load = new MixedLoad(clients.Clients, registers: 30, workers: 12, seed: 6);
@@ -94,7 +93,7 @@ public sealed class FaultTests(ITestOutputHelper output)
     private async Task UnderLoadAsync(
         Func<PostgresServer, Task> hurt, Func<PostgresServer, Task> heal, bool smallDisk = false)
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var server = new PostgresServerOptions { SizeLimit = smallDisk ? 256L * 1024 * 1024 : null };
         await using var cluster = await StartOrSkipAsync(server);
         await using var clients = await TestClients.OpenAsync(cluster, 3, LongTimeout);
@@ -124,7 +123,7 @@ public sealed class FaultTests(ITestOutputHelper output)
         }
         catch (NotSupportedException failure)
         {
-            Skip.If(true, failure.Message);
+            Assert.Skip(failure.Message);
             throw;
         }
     }

@@ -7,7 +7,7 @@ namespace CasPaxos.EndToEnd.Tests;
 /// <summary>The sample in docs/reference/registers.md compiles and works as described.</summary>
 public sealed class ReadmeTests(ClusterFixture fixture) : IClassFixture<ClusterFixture>
 {
-    [SkippableFact]
+    [Fact]
     public async Task The_sample_of_the_readme_runs()
     {
         var connectionStrings = fixture.Cluster.ConnectionStrings;

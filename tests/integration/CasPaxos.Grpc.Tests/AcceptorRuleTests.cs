@@ -13,13 +13,13 @@ public sealed class AcceptorRuleTests : IAsyncLifetime
 
     private GrpcAcceptor Acceptor => _cluster.Acceptors[0];
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _nodes = await TestCluster.StartAsync();
         _cluster = await _nodes.OpenAsync();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _cluster.Dispose();
         await _nodes.DisposeAsync();

@@ -63,7 +63,7 @@ public sealed class CatchUpTests
             "It is catching up, and is not yet known to be in sync. No other node has answered.", progress.Warning);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Beside_two_databases_a_node_says_nothing_about_being_whole()
     {
         await using var cluster = await CutCluster.StartAsync("npp");

@@ -24,7 +24,7 @@ public sealed class ClusterTests : IAsyncLifetime
         AllowSharedServer = true,
     };
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         foreach (var i in Enumerable.Range(0, 3))
         {
@@ -52,7 +52,7 @@ public sealed class ClusterTests : IAsyncLifetime
         });
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (var node in _nodes)
         {

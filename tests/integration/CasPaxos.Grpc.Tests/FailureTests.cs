@@ -12,14 +12,14 @@ public sealed class FailureTests : IAsyncLifetime
     private TestCluster _nodes = null!;
     private TcpProxy _proxy = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _nodes = await TestCluster.StartAsync();
         await GrpcCluster.InitializeAsync(_nodes.Addresses, TestCluster.Patient);
         _proxy = ProxyOf(_nodes.Servers[0]);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _proxy.DisposeAsync();
         await _nodes.DisposeAsync();

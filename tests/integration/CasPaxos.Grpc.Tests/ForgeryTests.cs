@@ -16,7 +16,7 @@ public sealed class ForgeryTests : IAsyncLifetime
     private Interposer _between = null!;
     private GrpcCluster _cluster = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _nodes = await TestCluster.StartAsync();
         _between = await Interposer.StartAsync(_nodes.Addresses[0]);
@@ -25,7 +25,7 @@ public sealed class ForgeryTests : IAsyncLifetime
         Assert.IsType<AcceptorReply.Report>(await _cluster.Acceptors[0].AskAsync(ReadCall("through it")));
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _cluster.Dispose();
         await _between.DisposeAsync();

@@ -15,13 +15,13 @@ public sealed class GatewayTests : IAsyncLifetime
     private static PeerOptions ClientOptions { get; } =
         TestCluster.Patient with { Security = new NodeSecurity { Secrets = () => [ClientSecret] } };
 
-    public async Task InitializeAsync() => _nodes = await TestCluster.StartAsync(2, options => options with
+    public async ValueTask InitializeAsync() => _nodes = await TestCluster.StartAsync(2, options => options with
     {
         Gateways = (_, _) => Task.FromResult(new FoundGateways(_gateways, "")),
         ClientSecrets = () => [ClientSecret],
     });
 
-    public async Task DisposeAsync() => await _nodes.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _nodes.DisposeAsync();
 
     [Fact]
     public async Task A_client_learns_the_gateways_from_any_node_that_answers()

@@ -12,7 +12,7 @@ internal static class NodeProgram
     /// The arguments are the port and the cluster's secret. The node runs until it is killed. With the argument
     /// <c>costs</c>, this prints the <see cref="CostReport"/> instead.
     /// </summary>
-    public static async Task<int> Main(string[] arguments)
+    public static async Task<int> RunAsync(string[] arguments)
     {
         if (arguments is ["costs"])
         {

@@ -14,13 +14,13 @@ public sealed class ProtocolTests : IAsyncLifetime
         ? ByteString.CopyFrom(bytes)
         : throw new InvalidOperationException();
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _nodes = await TestCluster.StartAsync();
         _cluster = await _nodes.OpenAsync();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _cluster.Dispose();
         await _nodes.DisposeAsync();

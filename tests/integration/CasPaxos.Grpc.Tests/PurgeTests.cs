@@ -72,7 +72,7 @@ public sealed class PurgeTests
         Assert.Matches("^Replica 2.* may keep deleted bytes: page [0-9]+ .* is damaged", Assert.Single(remains));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_purge_names_a_database_a_former_store_and_a_resting_collector()
     {

@@ -14,13 +14,13 @@ public sealed class StrangerTests : IAsyncLifetime
 
     private Uri Node => _nodes.Addresses[0];
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _nodes = await TestCluster.StartAsync();
         _cluster = await _nodes.OpenAsync();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         // After every test, other clients must still get answers.
         Assert.IsType<AcceptorReply.Report>(await _cluster.Acceptors[0].ReadAsync("still there"));

@@ -13,7 +13,7 @@ public sealed class ChangeLogSampleTests(SampleServer samples)
             .Where(release => File.ReadAllText(Sample.PathOf(release, "formats.txt")).Contains("ClusterLogs ")),
     ];
 
-    [SkippableTheory]
+    [Theory]
     [MemberData(nameof(Releases))]
     public async Task The_logs_in_PostgreSQL_go_on(string release)
     {
@@ -23,11 +23,11 @@ public sealed class ChangeLogSampleTests(SampleServer samples)
             sample.ExecuteAsync(slot, $"SELECT count(*) FROM caspaxos_log.change WHERE key = '{key}'"));
     }
 
-    [SkippableTheory]
+    [Theory]
     [MemberData(nameof(Releases))]
     public async Task The_logs_in_MariaDB_go_on(string release)
     {
-        Skip.If(MariaDbServer.SkipReason is not null, MariaDbServer.SkipReason);
+        Skip.For(MariaDbServer.SkipReason);
         await using var scope = new TestScope();
         var server = scope.AddServer(await MariaDbServer.StartAsync());
         var databases = await SampleServer.LoadMariaDbAsync(server, release);

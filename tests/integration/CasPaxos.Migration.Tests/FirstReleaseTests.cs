@@ -9,7 +9,7 @@ namespace CasPaxos.Migration.Tests;
 [Collection(SampleServer.Name)]
 public sealed class FirstReleaseTests(SampleServer samples)
 {
-    [SkippableFact]
+    [Fact]
     public async Task Databases_are_refused_until_they_are_migrated_and_then_serve_the_same_login()
     {
         var login = new NpgsqlConnectionStringBuilder(await samples.Server.CreateLoginAsync("shop"));
@@ -49,7 +49,7 @@ public sealed class FirstReleaseTests(SampleServer samples)
         Assert.IsType<Outcome.Applied>(await silo.Registers.CreateAsync(new("promised"), "kept"u8.ToArray()));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Slots_in_grain_storage_open_with_the_json_and_the_binary_serializer()
     {
         var sample = await samples.LoadAsync(Sample.First, "storage");
@@ -63,7 +63,7 @@ public sealed class FirstReleaseTests(SampleServer samples)
         Assert.Contains("\"Format\":3", slot); // Silos of b524865 refuse it.
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_mixed_cluster_opens_after_its_databases_are_migrated()
     {
         var sample = await samples.LoadAsync(Sample.First, "mixed");

@@ -14,7 +14,7 @@ public sealed class FollowerSampleTests(SampleServer samples)
     public static TheoryData<string> Releases => [.. Sample.ReleasesWith("followers.sql.gz")];
 
     /// <summary>The grain zoe was forgotten while no silo ran.</summary>
-    [SkippableTheory]
+    [Theory]
     [MemberData(nameof(Releases))]
     public async Task A_silo_confirms_the_undo_notices_and_its_projection_maps_only_what_has_changed(string release)
     {
@@ -44,7 +44,7 @@ public sealed class FollowerSampleTests(SampleServer samples)
             reports.Baskets.OrderBy(row => row.Id).Select(row => row.Id + ": " + row.Content).ToArrayAsync();
     }
 
-    [SkippableTheory]
+    [Theory]
     [MemberData(nameof(Releases))]
     public async Task A_mirror_knows_its_rows_and_writes_only_what_has_changed(string release)
     {

@@ -20,7 +20,7 @@ public sealed class LaterReleaseTests(SampleServer samples)
 
     public static TheoryData<string> ReleasesOnMariaDb => [.. Sample.ReleasesWith("mariadb0.sql.gz")];
 
-    [SkippableTheory]
+    [Theory]
     [MemberData(nameof(Releases))]
     public async Task Databases_open_and_migrate_leaves_them_alone(string release)
     {
@@ -35,11 +35,11 @@ public sealed class LaterReleaseTests(SampleServer samples)
         await HasProvidersAsync(silo);
     }
 
-    [SkippableTheory]
+    [Theory]
     [MemberData(nameof(ReleasesOnMariaDb))]
     public async Task Databases_in_MariaDB_open(string release)
     {
-        Skip.If(MariaDbServer.SkipReason is not null, MariaDbServer.SkipReason);
+        Skip.For(MariaDbServer.SkipReason);
         await using var scope = new TestScope();
         var server = scope.AddServer(await MariaDbServer.StartAsync());
         var databases = await SampleServer.LoadMariaDbAsync(server, release);
@@ -61,7 +61,7 @@ public sealed class LaterReleaseTests(SampleServer samples)
         await HasProvidersAsync(silo);
     }
 
-    [SkippableTheory]
+    [Theory]
     [MemberData(nameof(Releases))]
     public async Task Slots_in_grain_storage_open(string release)
     {
@@ -96,7 +96,7 @@ public sealed class LaterReleaseTests(SampleServer samples)
         await silo.HasMembershipAsync();
     }
 
-    [SkippableTheory]
+    [Theory]
     [MemberData(nameof(Releases))]
     public async Task An_export_is_imported(string release)
     {
@@ -109,7 +109,7 @@ public sealed class LaterReleaseTests(SampleServer samples)
         Assert.Equal("good morning", (await sample.RunAsync("get", "greeting")).Ends(0).Line);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(Sample.Second, """{"format":1,"version":4,"rows":[]}""")]
     [InlineData("membership-format-2", """{"format":2,"version":2,"rows":[]}""")]
     [Trait("Category", "Slow")]

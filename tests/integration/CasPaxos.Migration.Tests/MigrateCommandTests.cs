@@ -14,7 +14,7 @@ public sealed class MigrateCommandTests(SampleServer samples)
 
     private const string Waits = "SELECT EXISTS (SELECT FROM pg_locks WHERE NOT granted)";
 
-    [SkippableFact]
+    [Fact]
     public async Task A_dry_run_reports_rows_and_damage_and_changes_nothing()
     {
         var sample = await samples.LoadAsync(Sample.First, "postgres");
@@ -32,7 +32,7 @@ public sealed class MigrateCommandTests(SampleServer samples)
         Assert.Equal(before, await sample.DigestAsync());
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task What_would_be_unsafe_is_refused_and_changes_nothing()
     {
@@ -67,7 +67,7 @@ public sealed class MigrateCommandTests(SampleServer samples)
         (await sample.RunAsync("migrate")).Ends(2, "it is a copy");
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_migration_that_is_killed_at_each_step_serves_nobody_and_can_be_repeated()
     {
@@ -97,7 +97,7 @@ public sealed class MigrateCommandTests(SampleServer samples)
         await silo.HasRemindersAsync();
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_silo_that_connects_after_the_first_check_stops_the_migration_before_it_could_write()
     {
@@ -118,7 +118,7 @@ public sealed class MigrateCommandTests(SampleServer samples)
         Assert.Equal("CP001", refused.SqlState);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_slot_that_was_left_out_is_migrated_while_the_silos_run()
     {
@@ -140,7 +140,7 @@ public sealed class MigrateCommandTests(SampleServer samples)
         Assert.Equal(2, (await sample.RunAsync([0, 2], "list", "--prefix", "reminders/")).Text.Count(c => c == '\n'));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task One_database_is_migrated_alone_if_the_others_are_said_to_be_in_grain_storage()
     {
@@ -153,7 +153,7 @@ public sealed class MigrateCommandTests(SampleServer samples)
         await silo.HasRegistersAsync();
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Reminders_that_only_the_first_of_two_runs_could_see_are_converted_by_the_second()
     {
@@ -166,7 +166,7 @@ public sealed class MigrateCommandTests(SampleServer samples)
         second.Ends(0, "Reminders moved: 3.");
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Reminders_that_only_a_slot_which_was_left_out_has_accepted_never_appear()
     {

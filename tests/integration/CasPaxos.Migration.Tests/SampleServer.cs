@@ -23,8 +23,8 @@ public sealed class SampleServer : IAsyncLifetime
     {
         get
         {
-            Skip.If(_server is null, PostgresBinaries.SkipReason);
-            return _server;
+            Skip.For(PostgresBinaries.SkipReason);
+            return _server!;
         }
     }
 
@@ -74,7 +74,7 @@ public sealed class SampleServer : IAsyncLifetime
             return database;
         }));
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (PostgresBinaries.SkipReason is null)
         {
@@ -83,7 +83,7 @@ public sealed class SampleServer : IAsyncLifetime
         }
     }
 
-    public Task DisposeAsync() => _server?.DisposeAsync().AsTask() ?? Task.CompletedTask;
+    public ValueTask DisposeAsync() => _server?.DisposeAsync() ?? ValueTask.CompletedTask;
 
     internal static async Task<string> ReadDumpAsync(string release, string database)
     {

@@ -6,7 +6,7 @@ namespace CasPaxos.Migration.Tests;
 [Collection(SampleServer.Name)]
 public sealed class SampleSiloTests(SampleServer samples)
 {
-    [SkippableFact]
+    [Fact]
     public async Task A_silo_on_grain_storage_leaves_no_connection_to_the_shared_server()
     {
         var sample = await samples.LoadAsync(Sample.First, "storage");

@@ -20,7 +20,7 @@ public sealed class ClockTests(RegisterDatabases databases)
 
     private readonly string _cluster = Make.Name();
 
-    [SkippableFact]
+    [Fact]
     public async Task Both_silos_report_a_skew_until_it_is_corrected()
     {
         RegisterDatabases.Need();
@@ -76,16 +76,16 @@ public sealed class ClockTests(RegisterDatabases databases)
         Assert.Contains("ActivationCollector, which it needs to activate grains", refusal.Message);
     }
 
-    [SkippableFact]
+    [Fact]
     public Task A_silo_starts_after_its_predecessor_with_a_clock_that_was_ahead_was_killed() =>
         StartAfterAsync(others: 0);
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public Task A_silo_starts_after_a_whole_cluster_with_clocks_that_were_ahead_was_killed() =>
         StartAfterAsync(others: 1);
 
-    [SkippableFact]
+    [Fact]
     public async Task The_cleanup_removes_a_dead_silo_that_is_dated_in_the_future_but_no_recent_one()
     {
         RegisterDatabases.Need();

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.Clustering.Tests;
 
@@ -9,7 +8,7 @@ namespace CasPaxos.Orleans.Clustering.Tests;
 [Trait("Category", "Slow")]
 public sealed class CrashTests(ITestOutputHelper output)
 {
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Timing")]
     public async Task A_second_crash_does_not_wait_for_the_heartbeats_of_Orleans()
     {

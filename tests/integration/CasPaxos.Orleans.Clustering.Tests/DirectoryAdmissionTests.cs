@@ -5,7 +5,7 @@ namespace CasPaxos.Orleans.Clustering.Tests;
 [Collection(DatabasesCollection.Name)]
 public sealed class DirectoryAdmissionTests(RegisterDatabases databases)
 {
-    [SkippableFact]
+    [Fact]
     public async Task Of_two_first_silos_with_different_directories_only_one_joins()
     {
         RegisterDatabases.Need();

@@ -11,7 +11,7 @@ public sealed class GatewayTests(RegisterDatabases databases)
 {
     private const string Service = "a service";
 
-    [SkippableFact]
+    [Fact]
     public async Task Gateways_are_the_active_silos_with_a_port_for_clients()
     {
         RegisterDatabases.Need();
@@ -35,7 +35,7 @@ public sealed class GatewayTests(RegisterDatabases databases)
         Assert.Equal($"gwy.tcp://10.1.2.3:30000/{active.Generation}", Assert.Single(after).ToString());
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Without_a_quorum_the_gateways_that_were_known_are_kept_and_none_are_invented()
     {
         RegisterDatabases.Need();
@@ -59,7 +59,7 @@ public sealed class GatewayTests(RegisterDatabases databases)
         Assert.Equal(before, after);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_minority_may_be_down_at_the_start_and_a_majority_is_waited_for()
     {
         RegisterDatabases.Need();

@@ -18,7 +18,7 @@ public abstract class MembershipContract(RegisterDatabases databases)
 {
     private PostgresTestCluster Postgres => databases.Postgres;
 
-    [SkippableFact]
+    [Fact]
     public async Task A_cluster_that_nobody_has_joined_is_empty_and_has_a_version()
     {
         RegisterDatabases.Need();
@@ -34,7 +34,7 @@ public abstract class MembershipContract(RegisterDatabases databases)
         Assert.NotNull(all.Version.VersionEtag);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_silo_is_read_back_as_it_was_inserted_by_another()
     {
         RegisterDatabases.Need();
@@ -64,7 +64,7 @@ public abstract class MembershipContract(RegisterDatabases databases)
         Assert.Equal(all.Version, row.Version);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_insert_is_refused_for_a_known_silo_and_for_a_version_that_is_gone()
     {
         RegisterDatabases.Need();
@@ -84,7 +84,7 @@ public abstract class MembershipContract(RegisterDatabases databases)
         Assert.Equal(1, all.Version.Version);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_update_needs_the_rows_ETag_and_the_tables()
     {
         RegisterDatabases.Need();
@@ -116,7 +116,7 @@ public abstract class MembershipContract(RegisterDatabases databases)
         Assert.Equal(now.TryGet(other.SiloAddress)!.Item2, after.TryGet(other.SiloAddress)!.Item2);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_sign_of_life_is_seen_and_leaves_every_ETag_and_the_version()
     {
         RegisterDatabases.Need();
@@ -142,7 +142,7 @@ public abstract class MembershipContract(RegisterDatabases databases)
     }
 
     // The record has another format, as after a downgrade, or it is damaged on every server.
-    [SkippableFact]
+    [Fact]
     public async Task A_sign_of_life_that_cannot_be_read_keeps_no_silo_from_the_table()
     {
         RegisterDatabases.Need();
@@ -182,7 +182,7 @@ public abstract class MembershipContract(RegisterDatabases databases)
         Assert.True(updated);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Dead_silos_are_removed_by_their_last_sign_and_all_others_never()
     {
         RegisterDatabases.Need();
@@ -221,7 +221,7 @@ public abstract class MembershipContract(RegisterDatabases databases)
         Assert.Equal(0, await CountAliveAsync(gone.SiloAddress));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_cluster_is_deleted_with_its_signs_of_life_and_others_stay()
     {
         RegisterDatabases.Need();
@@ -246,7 +246,7 @@ public abstract class MembershipContract(RegisterDatabases databases)
         Assert.Equal(2, await CountAliveAsync(silo.SiloAddress));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_version_that_does_not_rise_is_a_mistake_of_the_caller()
     {
         RegisterDatabases.Need();

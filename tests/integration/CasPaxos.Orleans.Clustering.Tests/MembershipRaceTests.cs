@@ -1,5 +1,4 @@
 using CasPaxos.Testing;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.Clustering.Tests;
 
@@ -10,7 +9,7 @@ public sealed class MembershipRaceTests(RegisterDatabases databases, ITestOutput
 {
     private const int Writers = 12;
 
-    [SkippableFact]
+    [Fact]
     public async Task Of_silos_that_insert_one_row_at_one_version_exactly_one_does()
     {
         RegisterDatabases.Need();
@@ -29,7 +28,7 @@ public sealed class MembershipRaceTests(RegisterDatabases databases, ITestOutput
         await DisposeAsync(tables);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Concurrent_changes_are_each_one_version()
     {
         RegisterDatabases.Need();
@@ -39,7 +38,7 @@ public sealed class MembershipRaceTests(RegisterDatabases databases, ITestOutput
         Assert.Equal(Writers * 6, history.Made);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Concurrent_changes_are_each_one_version_while_a_database_dies()
     {
         RegisterDatabases.Need();
@@ -50,7 +49,7 @@ public sealed class MembershipRaceTests(RegisterDatabases databases, ITestOutput
         Assert.Equal(Writers * 6, history.Made);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Concurrent_changes_whose_answers_are_lost_are_told_truly()
     {
         RegisterDatabases.Need();
@@ -61,7 +60,7 @@ public sealed class MembershipRaceTests(RegisterDatabases databases, ITestOutput
         Assert.Equal(Writers * 6, history.Made);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_change_whose_answers_are_lost_for_a_while_is_made_once_and_told_as_made()
     {
         RegisterDatabases.Need();
@@ -80,7 +79,7 @@ public sealed class MembershipRaceTests(RegisterDatabases databases, ITestOutput
         Assert.Equal(1, (await table.ReadAll()).Version.Version);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_change_whose_answers_stay_lost_is_told_as_unknown_and_not_as_refused()
     {
         RegisterDatabases.Need();

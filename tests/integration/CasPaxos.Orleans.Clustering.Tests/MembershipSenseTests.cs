@@ -120,7 +120,7 @@ public sealed class MembershipSenseTests
         Assert.Null(allDead.FindProblemAfter(MembershipRecord.Empty, self)); // This silo only joins.
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_sign_of_life_that_is_no_time_does_not_hide_the_table()
     {
         RegisterDatabases.Need();
@@ -137,7 +137,7 @@ public sealed class MembershipSenseTests
         Assert.Equal(silo.IAmAliveTime, read.IAmAliveTime);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Silos_outlive_tables_that_make_no_sense_and_go_on_with_the_next_one_that_does()
     {

@@ -5,7 +5,6 @@ using System.Text;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Orleans.Configuration;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.Clustering.Tests;
 
@@ -15,7 +14,7 @@ public sealed class MembershipSizeTests(RegisterDatabases databases, ITestOutput
 {
     private PostgresTestCluster Postgres => databases.Postgres;
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_table_of_500_silos_stays_far_below_the_limit_of_a_value()
     {
@@ -63,7 +62,7 @@ public sealed class MembershipSizeTests(RegisterDatabases databases, ITestOutput
         Assert.InRange(stored.Length, 1, 96 * 1024);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_change_is_one_commit_a_database_a_sign_of_life_too_and_reading_all_is_two_round_trips()
     {
         RegisterDatabases.Need();
@@ -89,7 +88,7 @@ public sealed class MembershipSizeTests(RegisterDatabases databases, ITestOutput
             await statements.CountAsync(() => table.UpdateIAmAlive(silo)), reads: 0, writes: 1, registers: 1);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_small_table_can_be_read_by_people()
     {
         RegisterDatabases.Need();
@@ -103,7 +102,7 @@ public sealed class MembershipSizeTests(RegisterDatabases databases, ITestOutput
         Assert.Contains("\"status\":\"Active\"", text);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("{\"format\":3,\"rows\":{}}", "format 3")]
     [InlineData("{}", "no membership table")]
     [InlineData("hello", "no membership table")]
@@ -124,7 +123,7 @@ public sealed class MembershipSizeTests(RegisterDatabases databases, ITestOutput
         Assert.Equal(text, Encoding.UTF8.GetString((await ReadAsync(name)).Span));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_table_that_no_value_holds_is_refused_with_what_helps()
     {
         RegisterDatabases.Need();

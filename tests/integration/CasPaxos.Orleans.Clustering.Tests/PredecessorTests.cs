@@ -8,7 +8,7 @@ namespace CasPaxos.Orleans.Clustering.Tests;
 [Collection(DatabasesCollection.Name)]
 public sealed class PredecessorTests(RegisterDatabases databases)
 {
-    [SkippableTheory]
+    [Theory]
     [InlineData(11_111, 1, false, SiloStatus.Dead, 3)]
     [InlineData(11_111, 1, true, SiloStatus.Active, 3)]
     [InlineData(11_111, 9, false, SiloStatus.Active, 1)]

@@ -132,7 +132,7 @@ public sealed class ProviderConventionTests(RegisterDatabases databases)
         ((IDisposable)client.Services).Dispose();
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_silo_and_its_client_are_disposed_of_synchronously(bool stopped)

@@ -10,10 +10,10 @@ namespace CasPaxos.Orleans.Clustering.Tests;
 [Trait("Category", "Slow")]
 public sealed class ProviderHealthTests
 {
-    [SkippableFact]
+    [Fact]
     public async Task Every_provider_is_asked_and_all_are_degraded_when_their_common_database_dies()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var postgres = await PostgresTestCluster.StartAsync(
             server: new PostgresServerOptions { InMemory = true });
         var (silo, client) = await ProviderHosts.StartAsync(postgres.ConnectionStrings, Make.Name());

@@ -11,7 +11,7 @@ namespace CasPaxos.Orleans.Clustering.Tests;
 [Collection(DatabasesCollection.Name)]
 public sealed class ReadmeTests(RegisterDatabases databases)
 {
-    [SkippableFact]
+    [Fact]
     public async Task An_application_runs_on_the_lines_that_are_shown()
     {
         RegisterDatabases.Need();

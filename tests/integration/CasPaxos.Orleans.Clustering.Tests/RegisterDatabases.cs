@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Configuration;
 
 // The tests kill servers and measure time, so they run one at a time.
-[assembly: CollectionBehavior(DisableTestParallelization = true)]
+[assembly: Xunit.v3.Parallelization(Mode = Xunit.Sdk.ParallelMode.None)]
 
 namespace CasPaxos.Orleans.Clustering.Tests;
 
@@ -19,7 +19,7 @@ public class RegisterDatabases : IAsyncLifetime
 
     public PostgresTestCluster Postgres => _postgres!;
 
-    public virtual async Task InitializeAsync()
+    public virtual async ValueTask InitializeAsync()
     {
         if (PostgresBinaries.SkipReason is null)
         {
@@ -27,7 +27,7 @@ public class RegisterDatabases : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_postgres is not null)
         {
@@ -52,13 +52,13 @@ public class RegisterDatabases : IAsyncLifetime
             },
         });
 
-    public static void Need() => Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+    public static void Need() => Skip.For(PostgresBinaries.SkipReason);
 }
 
 /// <summary>Three servers. The first one is killed before the tests begin.</summary>
 public sealed class DegradedDatabases : RegisterDatabases
 {
-    public override async Task InitializeAsync()
+    public override async ValueTask InitializeAsync()
     {
         await base.InitializeAsync();
         if (PostgresBinaries.SkipReason is null)

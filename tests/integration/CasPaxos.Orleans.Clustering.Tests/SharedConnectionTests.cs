@@ -15,7 +15,7 @@ public sealed class SharedConnectionTests(RegisterDatabases databases)
 {
     private const string Finished = "finished";
 
-    [SkippableFact]
+    [Fact]
     public async Task All_providers_of_a_silo_have_one_pool_and_close_it_when_they_are_disposed_of()
     {
         RegisterDatabases.Need();
@@ -30,7 +30,7 @@ public sealed class SharedConnectionTests(RegisterDatabases databases)
         await UntilClosedAsync(database, Finished);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Providers_that_finish_their_connections_differently_have_their_own()
     {
         RegisterDatabases.Need();
@@ -44,7 +44,7 @@ public sealed class SharedConnectionTests(RegisterDatabases databases)
         Assert.Equal(2, used);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_silo_finds_its_databases_by_names_and_keys_and_leaves_what_is_not_its_own()
     {

@@ -15,7 +15,7 @@ public sealed class SiloClusterTests
 {
     private static readonly RegisterKey Key = new("written/by/clients");
 
-    [SkippableFact]
+    [Fact]
     public async Task A_cluster_that_loses_a_database_for_good_still_evicts_a_dead_silo_and_admits_a_new_one()
     {
         RegisterDatabases.Need();

@@ -12,10 +12,10 @@ public abstract class ConformanceSuite
     /// <summary>The storage.</summary>
     protected abstract IGrainStorage Storage { get; }
 
-    [SkippableFact]
+    [Fact]
     public Task WriteReadIdCyrillic() => WriteReadAsync(GrainId.Create("тип", "ключ/№1"), "состояние");
 
-    [SkippableFact]
+    [Fact]
     public async Task ReadNonExistentState()
     {
         var state = NewState("not read", "1-0000000000000000000000000000000f");
@@ -26,7 +26,7 @@ public abstract class ConformanceSuite
         Assert.False(state.RecordExists);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task ReadNonExistentStateHasNonNullState()
     {
         var state = new GrainState<TestState>(null!);
@@ -36,7 +36,7 @@ public abstract class ConformanceSuite
         Assert.Equal(new TestState().Text, state.State!.Text);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task WriteClearWrite()
     {
         var grain = NewGrain();
@@ -49,7 +49,7 @@ public abstract class ConformanceSuite
         await AssertStoredAsync(grain, state, "two");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task WriteClearRead()
     {
         var grain = NewGrain();
@@ -61,7 +61,7 @@ public abstract class ConformanceSuite
         await AssertClearedAsync(grain, state);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task WriteReadClearReadCycle()
     {
         var grain = NewGrain();
@@ -77,15 +77,15 @@ public abstract class ConformanceSuite
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public Task WriteRead_StringKey() => WriteReadAsync(GrainId.Create("test", $"a b%/{Guid.NewGuid()}"), "state");
 
-    [SkippableFact]
+    [Fact]
     public Task WriteRead_IntegerKey() => WriteReadAsync(
         GrainId.Create(GrainType.Create("test"), GrainIdKeyExtensions.CreateIntegerKey(Random.Shared.NextInt64())),
         "state");
 
-    [SkippableFact]
+    [Fact]
     public async Task ClearBeforeWrite()
     {
         var grain = NewGrain();
@@ -98,7 +98,7 @@ public abstract class ConformanceSuite
         await AssertStoredAsync(grain, state, "one");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task ClearStateDoesNotNullifyState()
     {
         var grain = NewGrain();
@@ -110,7 +110,7 @@ public abstract class ConformanceSuite
         Assert.Equal(new TestState().Text, state.State!.Text);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task ClearUpdatesETag()
     {
         var grain = NewGrain();
@@ -123,7 +123,7 @@ public abstract class ConformanceSuite
         Assert.NotEqual(written, state.ETag);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task ReadAfterClear()
     {
         var grain = NewGrain();
@@ -139,7 +139,7 @@ public abstract class ConformanceSuite
         Assert.Equal(new TestState().Text, state.State!.Text);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task MultipleClearOperations()
     {
         var grain = NewGrain();
@@ -156,7 +156,7 @@ public abstract class ConformanceSuite
         await AssertStoredAsync(grain, state, "two");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task WriteDuplicateFailsWithInconsistentStateException()
     {
         var grain = NewGrain();
@@ -171,7 +171,7 @@ public abstract class ConformanceSuite
         await AssertStoredAsync(grain, winner, "winner");
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("17")]
     [InlineData("3-0000000000000000000000000000000f")]
     public async Task WriteInconsistentFailsWithInconsistentStateException(string etag)
@@ -185,7 +185,7 @@ public abstract class ConformanceSuite
         Assert.False((await Storage.ActivateAsync(grain)).RecordExists);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task ETagChangesOnWrite()
     {
         var grain = NewGrain();
@@ -198,7 +198,7 @@ public abstract class ConformanceSuite
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task WriteWithSameValuesUpdatesETag()
     {
         var grain = NewGrain();
@@ -212,7 +212,7 @@ public abstract class ConformanceSuite
         await AssertStoredAsync(grain, state, "one");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task ClearInconsistentFailsWithInconsistentStateException()
     {
         var grain = NewGrain();
@@ -234,7 +234,7 @@ public abstract class ConformanceSuite
         await AssertStoredAsync(grain, stored, "two");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task StateNamesUseIndependentRecords()
     {
         var grain = NewGrain();
@@ -251,7 +251,7 @@ public abstract class ConformanceSuite
         Assert.Equal("two", two.State!.Text);
     }
 
-    [SkippableFact]
+    [Fact]
     public Task WriteReadWriteReadStatesInParallel() => Parallel.ForAsync(0, 100, async (_, _) =>
     {
         var grain = NewGrain();
@@ -266,7 +266,7 @@ public abstract class ConformanceSuite
     });
 
     /// <summary>Trap T-P15.</summary>
-    [SkippableFact]
+    [Fact]
     public async Task Reads_do_not_change_the_ETag()
     {
         var grain = NewGrain();
@@ -281,7 +281,7 @@ public abstract class ConformanceSuite
         await Storage.WriteAsync(grain, state, "two");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Of_two_first_writes_at_once_one_wins_in_each_of_a_hundred_races()
     {
         for (var race = 0; race < 100; race++)
@@ -290,7 +290,7 @@ public abstract class ConformanceSuite
             GrainState<TestState>[] states = [NewState("left"), NewState("right")];
 
             var failures = await Task.WhenAll(states.Select(
-                state => Record.ExceptionAsync(() => Storage.WriteAsync(grain, state))));
+                state => Record.ExceptionAsync(() => Storage.WriteAsync(grain, state)).AsTask()));
 
             var winner = states[Array.FindIndex(failures, failure => failure is null)];
             Assert.IsType<InconsistentStateException>(Assert.Single(failures, failure => failure is not null));

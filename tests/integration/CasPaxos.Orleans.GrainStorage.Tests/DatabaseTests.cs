@@ -34,7 +34,7 @@ public sealed class PostgresConformanceTests(SharedDatabases databases) : Confor
 [Trait("Category", "Slow")]
 public sealed class PostgresModelTests(SharedDatabases databases)
 {
-    [SkippableTheory]
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Every_sequence_of_three_operations_on_two_states_ends_as_the_model_says(bool delete)
@@ -55,7 +55,7 @@ public sealed class PostgresModelTests(SharedDatabases databases)
 [Trait("Category", "Slow")]
 public sealed class TwoClusterTests(SharedDatabases databases)
 {
-    [SkippableFact]
+    [Fact]
     public async Task Two_clusters_of_one_service_share_a_grains_state_and_do_not_overwrite_each_other()
     {
         Need();
@@ -74,7 +74,7 @@ public sealed class TwoClusterTests(SharedDatabases databases)
         await Eventually.HoldsAsync(async () => await rightGrain.GetAsync() == "left, having read");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Deleted_states_are_erased_by_one_of_the_silos()
     {
         Need();
@@ -114,7 +114,7 @@ public sealed class TwoClusterTests(SharedDatabases databases)
 /// <summary>These tests kill databases, so they have their own.</summary>
 public sealed class DatabaseFaultTests
 {
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Grains_go_on_without_a_minority_and_keep_their_state_without_a_majority()
     {
@@ -154,7 +154,7 @@ public sealed class DatabaseFaultTests
         Assert.Equal("three", await grain.GetAsync());
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_write_whose_answers_were_cut_off_is_found_by_its_retry()
     {

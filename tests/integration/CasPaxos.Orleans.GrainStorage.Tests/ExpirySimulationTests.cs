@@ -1,6 +1,5 @@
 using CasPaxos.Orleans.GrainStorage.Tests.Expiring;
 using CasPaxos.Simulation;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.GrainStorage.Tests;
 

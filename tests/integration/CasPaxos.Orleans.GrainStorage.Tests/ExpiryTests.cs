@@ -16,7 +16,7 @@ namespace CasPaxos.Orleans.GrainStorage.Tests;
 [Collection(SharedDatabasesTests.Name)]
 public sealed class ExpiryTests(SharedDatabases databases)
 {
-    [SkippableFact]
+    [Fact]
     public async Task Unused_states_expire_with_their_parts_and_all_others_stay()
     {
         await using var cluster = await StartAsync(service: true);
@@ -51,7 +51,7 @@ public sealed class ExpiryTests(SharedDatabases databases)
             async () => await PartStore.Of(registers).Registers.ListAllAsync(parts).CountAsync() == 0);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Reads_keep_a_large_state_of_a_storage_with_its_own_databases_and_its_writer_notices_nothing()
     {

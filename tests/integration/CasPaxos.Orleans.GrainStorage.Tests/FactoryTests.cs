@@ -9,7 +9,7 @@ namespace CasPaxos.Orleans.GrainStorage.Tests;
 [Collection(SharedDatabasesTests.Name)]
 public sealed class FactoryTests(SharedDatabases databases)
 {
-    [SkippableFact]
+    [Fact]
     public async Task Storages_of_tenants_keep_their_states_apart()
     {
         SharedDatabases.Need();
@@ -28,7 +28,7 @@ public sealed class FactoryTests(SharedDatabases databases)
         await host.StopAsync();
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("a/b", MovePhase.None, "KeyPrefix: 'a/b'")]
     [InlineData("open", MovePhase.None, "could change its states under 'open/'")]
     [InlineData("grains", MovePhase.Done, "AddCasPaxosGrainStorage can move")]

@@ -13,7 +13,7 @@ public abstract class GrainSuite(SharedDatabases databases, bool service) : IAsy
 
     private InProcessTestCluster Cluster => _cluster!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (databases.ConnectionStrings.Count > 0)
         {
@@ -21,7 +21,7 @@ public abstract class GrainSuite(SharedDatabases databases, bool service) : IAsy
         }
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_cluster is not null)
         {
@@ -30,7 +30,7 @@ public abstract class GrainSuite(SharedDatabases databases, bool service) : IAsy
     }
 
     /// <summary>This is one test, because silos take seconds to start. Each part has its own grains.</summary>
-    [SkippableFact]
+    [Fact]
     public async Task Grains_keep_their_states_and_streams_and_transactions_work()
     {
         Need();

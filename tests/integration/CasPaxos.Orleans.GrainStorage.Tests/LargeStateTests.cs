@@ -62,8 +62,8 @@ public sealed class LargeStateTests : IDisposable
         var (left, right) = (await _storage.ActivateAsync(_grain), await other.ActivateAsync(_grain));
 
         var failures = await Task.WhenAll(
-            Record.ExceptionAsync(() => _storage.WriteAsync(_grain, left, Large('l'))),
-            Record.ExceptionAsync(() => other.WriteAsync(_grain, right, Large('r'))));
+            Record.ExceptionAsync(() => _storage.WriteAsync(_grain, left, Large('l'))).AsTask(),
+            Record.ExceptionAsync(() => other.WriteAsync(_grain, right, Large('r'))).AsTask());
 
         var winner = failures[0] is null ? left : right;
         var conflict = Assert.IsType<InconsistentStateException>(Assert.Single(failures, one => one is not null));

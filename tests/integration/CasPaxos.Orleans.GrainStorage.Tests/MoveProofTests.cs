@@ -1,7 +1,6 @@
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Simulation;
 using Orleans.Storage;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.GrainStorage.Tests;
 
@@ -29,7 +28,7 @@ public sealed class MoveProofTests(ITestOutputHelper output)
         var violation = await FindViolationAsync(parts);
 
         Assert.Contains("was lost", violation, StringComparison.Ordinal);
-        output.WriteLine(violation);
+        output.WriteLine($"{violation}");
     }
 
     private static async Task<string?> FindViolationAsync(Type parts)

@@ -11,7 +11,7 @@ namespace CasPaxos.Orleans.GrainStorage.Tests;
 [Collection(SharedDatabasesTests.Name)]
 public sealed class SerializerSwitchTests(SharedDatabases databases)
 {
-    [SkippableFact]
+    [Fact]
     public async Task States_are_converted_at_their_next_write_in_both_directions_and_never_lose_a_member()
     {
         SharedDatabases.Need();
@@ -54,7 +54,7 @@ public sealed class SerializerSwitchTests(SharedDatabases databases)
             .Current.Payload.ToArray();
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task References_to_grains_are_shown_and_read_with_both_formats_of_shapes()
     {
         SharedDatabases.Need();
@@ -70,7 +70,7 @@ public sealed class SerializerSwitchTests(SharedDatabases databases)
         Assert.Equal(5, BinaryBuild.TextOf(records[0]).Split("""{"Id":{"Type":"bank","Key":""").Length);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_limit_applies_to_the_unpacked_size()
     {
         SharedDatabases.Need();

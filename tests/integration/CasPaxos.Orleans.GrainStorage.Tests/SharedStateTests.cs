@@ -21,7 +21,7 @@ public interface IHotAndColdGrain : IGrainWithStringKey
 }
 
 /// <summary>A grain has states of one name in two storages.</summary>
-public sealed class SharedStateTests : IAsyncLifetime, IDisposable
+public sealed class SharedStateTests : IAsyncLifetime
 {
     private readonly RecordingLogger _log = new();
     private IHost? _host;
@@ -83,12 +83,11 @@ public sealed class SharedStateTests : IAsyncLifetime, IDisposable
         Assert.Empty(Told);
     }
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public Task DisposeAsync() => _host?.StopAsync() ?? Task.CompletedTask;
-
-    public void Dispose()
+    public async ValueTask DisposeAsync()
     {
+        await (_host?.StopAsync() ?? Task.CompletedTask);
         _host?.Dispose();
         _log.Dispose();
     }

@@ -221,7 +221,7 @@ public sealed class StateListingTests : IDisposable
 [Collection(SharedDatabasesTests.Name)]
 public sealed class SiloListingTests(SharedDatabases databases)
 {
-    [SkippableFact]
+    [Fact]
     public async Task A_silo_lists_by_class_or_interface_and_storage_and_activates_nothing()
     {
         SharedDatabases.Need();

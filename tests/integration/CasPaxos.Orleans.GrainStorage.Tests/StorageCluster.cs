@@ -15,7 +15,7 @@ public sealed class SharedDatabases : IAsyncLifetime
 
     internal PostgresTestCluster Postgres => _postgres!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (PostgresBinaries.SkipReason is null)
         {
@@ -23,7 +23,7 @@ public sealed class SharedDatabases : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_postgres is not null)
         {
@@ -31,7 +31,7 @@ public sealed class SharedDatabases : IAsyncLifetime
         }
     }
 
-    public static void Need() => Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+    public static void Need() => Skip.For(PostgresBinaries.SkipReason);
 }
 
 /// <summary>The tests that share the databases. They run one after the other.</summary>

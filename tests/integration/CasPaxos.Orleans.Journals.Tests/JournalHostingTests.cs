@@ -60,11 +60,11 @@ public sealed class JournalHostingTests
             part => Assert.Contains(part, refusal.Message, StringComparison.Ordinal));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Events_collections_and_jobs_in_databases_survive_the_loss_of_a_server_and_of_the_silo()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var postgres = await PostgresTestCluster.StartAsync();
         using (var first = await StartAsync(done: null))
         {

@@ -59,10 +59,10 @@ public sealed class JournalSilos : IAsyncLifetime
         async () => await log.GetStateAsync() is { } state ? await TryReadAsync(log, state) : null,
         snapshot => snapshot?.Index == index))!.Data.ToArray();
 
-    public Task InitializeAsync() =>
-        Task.WhenAll(Task.Run(() => First.StartAsync()), Task.Run(() => Second.StartAsync()));
+    public async ValueTask InitializeAsync() =>
+        await Task.WhenAll(Task.Run(() => First.StartAsync()), Task.Run(() => Second.StartAsync()));
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(First.StopAsync(), Second.StopAsync());
         First.Dispose();

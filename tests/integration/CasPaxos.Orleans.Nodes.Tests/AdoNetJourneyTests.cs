@@ -7,10 +7,10 @@ namespace CasPaxos.Orleans.Nodes.Tests;
 [Collection(ClusterTests.Collection)]
 public sealed class AdoNetJourneyTests
 {
-    [SkippableFact]
+    [Fact]
     public async Task A_state_and_a_reminder_outlast_kills_of_the_database_and_the_silo_in_an_AdoNet_slot()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var database = await PostgresServer.StartAsync();
         await using var storage = await PostgresServer.StartAsync();
         await storage.ExecuteAsync(

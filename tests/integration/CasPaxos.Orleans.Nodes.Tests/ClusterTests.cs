@@ -4,7 +4,6 @@ using CasPaxos.Registers;
 using CasPaxos.Testing;
 using CasPaxos.Testing.Load;
 using Microsoft.Extensions.DependencyInjection;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.Nodes.Tests;
 

@@ -12,12 +12,12 @@ public sealed class DatabaseEarlyCallTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task The_first_call_of_a_hosted_service_waits_for_the_silo(bool hasOnlyMembership)
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var postgres = await PostgresTestCluster.StartAsync(slots: 1);
         using var host = Build(postgres.ConnectionStrings[0], hasOnlyMembership);
         await postgres.Servers[0].PauseAsync();

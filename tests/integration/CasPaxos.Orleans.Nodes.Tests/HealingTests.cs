@@ -10,9 +10,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace CasPaxos.Orleans.Nodes.Tests;
 
 /// <summary>A new cluster gets three whole copies back without a command (rules M12 and M16).</summary>
-#pragma warning disable CA1001 // xunit disposes it through IAsyncLifetime.
 public sealed class HealingTests : IAsyncLifetime
-#pragma warning restore CA1001
 {
     private const int Registers = 500;
 
@@ -22,9 +20,9 @@ public sealed class HealingTests : IAsyncLifetime
 
     private RegisterClient Client => _cluster[0].GetRequiredService<RegisterHost>().Registers.Client;
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync() => await _cluster.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
     public async Task A_node_that_returns_empty_is_filled_and_the_command_of_the_runbook_still_succeeds()

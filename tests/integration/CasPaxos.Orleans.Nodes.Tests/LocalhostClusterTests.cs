@@ -42,7 +42,7 @@ public sealed class LocalhostClusterTests : IDisposable
         var gateway = FreePorts.Next();
         await using var silo = new LoggedProcess(
             _folder.PathOf("silo.log"),
-            ["dotnet", "exec", typeof(SiloProgram).Assembly.Location],
+            ["dotnet", "exec", typeof(SiloProgram).Assembly.Location, SiloProgram.Command],
             new Dictionary<string, string>
             {
                 [SiloProgram.Localhost] = Data,

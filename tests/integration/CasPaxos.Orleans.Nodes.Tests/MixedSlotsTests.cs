@@ -12,11 +12,11 @@ namespace CasPaxos.Orleans.Nodes.Tests;
 [Collection(ClusterTests.Collection)]
 public sealed class MixedSlotsTests
 {
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Two_nodes_and_a_database_keep_all_that_Orleans_has_once_they_are_initialised_and_not_before()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var folder = Directory.CreateTempSubdirectory("caspaxos-mixed-");
         await using var server = await PostgresServer.StartAsync();
         string[] slots =
@@ -66,14 +66,14 @@ public sealed class MixedSlotsTests
         folder.Delete(recursive: true);
     }
 
-    [SkippableTheory]
+    [Theory]
     [Trait("Category", "Slow")]
     [InlineData(0)]
     [InlineData(1)]
     public async Task A_node_a_database_and_a_grain_storage_hold_the_membership_too_and_either_server_may_be_down(
         int down)
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var folder = Directory.CreateTempSubdirectory("caspaxos-mixed-");
         await using var database = await PostgresServer.StartAsync();
         await using var storage = await PostgresServer.StartAsync();
@@ -108,12 +108,12 @@ public sealed class MixedSlotsTests
         folder.Delete(recursive: true);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_node_is_a_quorum_with_MariaDB_and_then_with_PostgreSQL()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
-        Skip.If(MariaDbServer.SkipReason is not null, MariaDbServer.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
+        Skip.For(MariaDbServer.SkipReason);
         await using var scope = new TestScope();
         await using var postgres = await PostgresServer.StartAsync();
         await using var maria = await MariaDbServer.StartAsync();

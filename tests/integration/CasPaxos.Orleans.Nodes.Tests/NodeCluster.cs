@@ -198,7 +198,10 @@ internal sealed class NodeCluster : IAsyncDisposable
 
         return new LoggedProcess(
             Path.Combine(_folder.FullName, $"silo-{number}.log"),
-            [.. _network?.LauncherOf(number) ?? [], "dotnet", "exec", typeof(SiloProgram).Assembly.Location],
+            [
+                .. _network?.LauncherOf(number) ?? [], "dotnet", "exec", typeof(SiloProgram).Assembly.Location,
+                SiloProgram.Command,
+            ],
             settings);
     }
 }

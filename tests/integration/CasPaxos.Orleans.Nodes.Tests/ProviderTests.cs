@@ -76,12 +76,12 @@ public sealed class ProviderTests
         Assert.IsType<MemoryGrainStorage>(storage);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_silo_with_only_the_guard_gets_no_grain_of_the_service_and_passes_on_the_calls_of_clients()
     {
         var (primary, gateway) = (new IPEndPoint(IPAddress.Loopback, FreePorts.Next()), FreePorts.Next());
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var postgres = await PostgresTestCluster.StartAsync();
         using var service = Silo(primary.Port, FreePorts.Next(), silo => silo.AddCasPaxos(options =>
         {

@@ -12,6 +12,7 @@ namespace CasPaxos.Orleans.Nodes.Tests;
 /// </summary>
 internal static class SiloProgram
 {
+    public const string Command = "silo";
     public const string ClusterId = "nodes";
     public const string Ready = "The silo is ready.";
 
@@ -24,12 +25,12 @@ internal static class SiloProgram
     /// <summary>The setting with the folder of a development cluster, which replaces all other settings.</summary>
     public const string Localhost = "Localhost";
 
-    public static async Task Main(string[] arguments)
+    public static async Task<int> RunAsync(string[] arguments)
     {
         if (arguments is [Deployments.JobHandOverTests.Argument, var node, var serviceId])
         {
             await Deployments.JobHandOverTests.RunBlueAsync(node, serviceId);
-            return;
+            return 0;
         }
 
         var builder = Host.CreateApplicationBuilder(arguments);
@@ -70,6 +71,7 @@ internal static class SiloProgram
         await host.StartAsync();
         Console.WriteLine(Ready);
         await host.WaitForShutdownAsync();
+        return 0;
 
         int Port(string name) => int.Parse(builder.Configuration[name]!, CultureInfo.InvariantCulture);
     }

@@ -53,7 +53,7 @@ public sealed class StopTests
         await AssertStatesSurviveAsync(cluster, 0, 1, 2, 3);
     }
 
-    [SkippableTheory]
+    [Theory]
     [Trait("Category", "Slow")]
     [InlineData(false, AcceptorPlacementPolicy.Preferred)]
     [InlineData(false, AcceptorPlacementPolicy.Strict)]
@@ -61,7 +61,7 @@ public sealed class StopTests
     public async Task States_that_are_written_while_the_last_silo_of_a_database_stops_are_kept(
         bool inGrainStorage, AcceptorPlacementPolicy placement)
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var server = await PostgresServer.StartAsync();
         await server.ExecuteAsync(
             await File.ReadAllTextAsync(Checkout.PathOf("sql", "orleans-storage", "postgresql.sql")));

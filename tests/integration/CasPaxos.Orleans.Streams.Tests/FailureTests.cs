@@ -9,9 +9,9 @@ public sealed class FailureTests : IAsyncLifetime
 {
     private readonly StreamCluster _cluster = new TwoSilos();
 
-    public Task InitializeAsync() => _cluster.InitializeAsync();
+    public ValueTask InitializeAsync() => _cluster.InitializeAsync();
 
-    public Task DisposeAsync() => _cluster.DisposeAsync();
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
     [Fact]
     public async Task No_event_is_skipped_while_a_node_is_down_and_queues_move()

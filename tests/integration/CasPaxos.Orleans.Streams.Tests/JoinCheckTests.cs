@@ -9,10 +9,10 @@ namespace CasPaxos.Orleans.Streams.Tests;
 /// <summary>Rule F8 with Orleans' own membership. The suite of nodes has the same with ours.</summary>
 public sealed class JoinCheckTests
 {
-    [SkippableFact]
+    [Fact]
     public async Task A_silo_on_databases_refuses_an_older_one_that_has_missed_the_first_question()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var scope = new TestScope();
         var postgres = scope.AddServer(await PostgresTestCluster.StartAsync());
         var cluster = await scope.StartClusterAsync(

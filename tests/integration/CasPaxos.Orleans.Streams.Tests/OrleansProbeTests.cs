@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 namespace CasPaxos.Orleans.Streams.Tests;
 
 /// <summary>On an untested version of Orleans, a silo tries the behaviour that its hooks rely on.</summary>
-public sealed class OrleansProbeTests : IAsyncLifetime, IDisposable
+public sealed class OrleansProbeTests : IAsyncLifetime
 {
     private const int Tried = 4896;
     private const int Undecided = 4897;
@@ -73,11 +73,13 @@ public sealed class OrleansProbeTests : IAsyncLifetime, IDisposable
         Assert.Equal([Undecided], Events);
     }
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public Task DisposeAsync() => _scope.DisposeAsync().AsTask();
-
-    public void Dispose() => _log.Dispose();
+    public async ValueTask DisposeAsync()
+    {
+        await _scope.DisposeAsync();
+        _log.Dispose();
+    }
 
     private static void Limit(ISiloBuilder silo, TimeSpan timeout) => silo.Services.AddSingleton(services =>
         new OrleansProbe(services, services.GetRequiredService<ILogger<OrleansProbe>>()) { Timeout = timeout });

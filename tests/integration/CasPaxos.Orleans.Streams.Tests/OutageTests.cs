@@ -16,9 +16,9 @@ public sealed class OutageTests : IAsyncLifetime
 {
     private readonly Unreachable _cluster = new();
 
-    public Task InitializeAsync() => _cluster.InitializeAsync();
+    public ValueTask InitializeAsync() => _cluster.InitializeAsync();
 
-    public Task DisposeAsync() => _cluster.DisposeAsync();
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
     [Fact]
     public async Task A_timeout_gives_a_dead_letter_only_while_all_silos_answer()

@@ -12,9 +12,9 @@ public sealed class RollingGrowthTests : IAsyncLifetime
 {
     private readonly StreamCluster _cluster = new TwoSilos();
 
-    public Task InitializeAsync() => _cluster.InitializeAsync();
+    public ValueTask InitializeAsync() => _cluster.InitializeAsync();
 
-    public Task DisposeAsync() => _cluster.DisposeAsync();
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
     [Theory, InlineData(false), InlineData(true)]
     public async Task Each_stream_keeps_its_events_and_their_order(bool killsDuringGrowth)

@@ -49,7 +49,7 @@ public class StreamCluster : IAsyncLifetime
 
     public static StreamId NewStream(string space = Open) => StreamId.Create(space, Guid.NewGuid());
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         var builder = new InProcessTestClusterBuilder(Silos);
         builder.Options.ConfigureFileLogging = false;
@@ -65,7 +65,7 @@ public class StreamCluster : IAsyncLifetime
         await Cluster.DeployAsync();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await Cluster.DisposeAsync();
         await Nodes.DisposeAsync();

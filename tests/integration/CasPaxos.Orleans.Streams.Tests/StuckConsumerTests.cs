@@ -101,7 +101,7 @@ public sealed class StuckConsumerTests(StuckCluster cluster) : IClassFixture<Stu
 }
 
 /// <summary>A silo that retries often and does not give up, and finds stuck consumers at once.</summary>
-public sealed class StuckCluster : IAsyncLifetime, IDisposable
+public sealed class StuckCluster : IAsyncLifetime
 {
     public const string Plain = "plain";
     public const string Combined = "combined";
@@ -110,15 +110,13 @@ public sealed class StuckCluster : IAsyncLifetime, IDisposable
 
     public TestSilo Silo { get; private set; } = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         Silo = await _scope.StartSiloAsync(static silo => Add(Add(silo, Plain, 1), Combined, 4));
         Silo.Services.GetServices<IOutgoingGrainCallFilter>().OfType<ConsumerFilter>().Single().Patience = default;
     }
 
-    public Task DisposeAsync() => Task.CompletedTask;
-
-    public void Dispose() => _scope.Dispose();
+    public ValueTask DisposeAsync() => _scope.DisposeAsync();
 
     public StreamAdmin AdminOf(string provider) => Silo.Services.GetRequiredKeyedService<StreamAdmin>(provider);
 

@@ -117,7 +117,7 @@ public sealed class AccessTests(GuardedCluster service) : IClassFixture<GuardedC
 {
     private static readonly byte[] Value = [1, 2, 3];
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("reader", "shop/a", true, false)]
     [InlineData("reader", "other/a", false, false)]
     [InlineData("writer", "shop/a", true, true)]
@@ -128,7 +128,7 @@ public sealed class AccessTests(GuardedCluster service) : IClassFixture<GuardedC
     public async Task A_client_reads_and_changes_what_its_token_is_good_for(
         string? name, string key, bool reads, bool writes)
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var client = service.ClientOf(name is null ? null : GuardedCluster.TokenOf(name));
         var register = new RegisterKey(key);
         var prefix = key[..(key.IndexOf('/', StringComparison.Ordinal) + 1)];
@@ -150,10 +150,10 @@ public sealed class AccessTests(GuardedCluster service) : IClassFixture<GuardedC
         Assert.False(service.AcceptorsSawToken);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Parts_are_reached_only_through_their_root()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var client = service.ClientOf(GuardedCluster.TokenOf("writer"));
         var (parts, root, part) = (PartStore.Of(client), new RegisterKey("shop/b"), new PartId(Guid.NewGuid(), 0));
         await Assert.ThrowsAsync<RegisterGrainUnavailableException>(
@@ -178,10 +178,10 @@ public sealed class AccessTests(GuardedCluster service) : IClassFixture<GuardedC
         Assert.Contains(service.Log, line => line.Category == "CasPaxos.Audit" && line.Text.Contains($"{part.Id:N}"));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Each_request_of_a_batch_is_checked_by_itself()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         CallerToken.Show(GuardedCluster.TokenOf("reader"));
         var (silo, batch) = (service.Cluster.Client.GetGrain<IRegisterServiceGrain>(1), Guid.NewGuid());
         var (forbidden, invalid) = (typeof(UnauthorizedAccessException), typeof(ArgumentException));
@@ -210,10 +210,10 @@ public sealed class AccessTests(GuardedCluster service) : IClassFixture<GuardedC
         await Assert.ThrowsAsync<ArgumentOutOfRangeException>(() => silo.ExecuteAsync(Guid.NewGuid(), [large, large]));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Only_an_operator_is_told_where_silos_are_and_a_stranger_is_told_nothing()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
 
         var all = await service.ClientOf(GuardedCluster.TokenOf("operator")).StatusAsync();
         var some = await service.ClientOf(GuardedCluster.TokenOf("reader")).StatusAsync();
@@ -226,10 +226,10 @@ public sealed class AccessTests(GuardedCluster service) : IClassFixture<GuardedC
         await Assert.ThrowsAsync<UnauthorizedAccessException>(() => service.ClientOf(null).StatusAsync());
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_client_without_a_token_is_known_by_the_certificate_of_its_connection()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         using var certificate = new CertificateRequest("CN=client", key, HashAlgorithmName.SHA256)
             .CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
@@ -251,10 +251,10 @@ public sealed class AccessTests(GuardedCluster service) : IClassFixture<GuardedC
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task The_audit_log_says_who_changed_what_and_who_was_refused_without_values_and_tokens()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var writer = service.ClientOf(GuardedCluster.TokenOf("writer"));
         var id = new OperationId(Guid.NewGuid());
 
@@ -282,10 +282,10 @@ public sealed class AccessTests(GuardedCluster service) : IClassFixture<GuardedC
             || entry.Text.Contains("nobody-has-ever", StringComparison.Ordinal));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Rules_that_are_wrong_leave_those_that_were()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var access = service.OneSilo.GetRequiredService<AccessControl>();
         try
         {
@@ -304,10 +304,10 @@ public sealed class AccessTests(GuardedCluster service) : IClassFixture<GuardedC
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Removing_the_last_rule_admits_nobody()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var (reader, key) = (service.ClientOf(GuardedCluster.TokenOf("reader")), new RegisterKey("shop/a"));
         try
         {

@@ -13,7 +13,7 @@ namespace CasPaxos.Orleans.Tests;
 [Collection(StorageServer.Collection)]
 public sealed class AmbientTransactionTests(StorageServer shared)
 {
-    [SkippableFact]
+    [Fact]
     public async Task A_grain_that_rolls_back_its_scope_undoes_no_acknowledged_write()
     {
         StorageServer.Need();
@@ -44,7 +44,7 @@ public sealed class AmbientTransactionTests(StorageServer shared)
         Assert.All(await Task.WhenAll(notes.Select(note => note.ExistsAsync())), Assert.True);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(TransactionScopeAsyncFlowOption.Enabled)]
     [InlineData(TransactionScopeAsyncFlowOption.Suppress)]
     public async Task A_replica_in_grain_storage_keeps_what_it_accepted_inside_a_scope(
@@ -65,7 +65,7 @@ public sealed class AmbientTransactionTests(StorageServer shared)
         Assert.Equal(B(1), Assert.IsType<AcceptorReply.Report>(await acceptor.ReadAsync("key")).AcceptedBallot);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(TransactionScopeAsyncFlowOption.Enabled)]
     [InlineData(TransactionScopeAsyncFlowOption.Suppress)]
     public async Task Connections_of_an_applications_data_source_do_not_enlist(TransactionScopeAsyncFlowOption flow)

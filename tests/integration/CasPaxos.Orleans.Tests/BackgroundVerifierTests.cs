@@ -12,11 +12,11 @@ public sealed class BackgroundVerifierTests : IAsyncLifetime
 
     private RegisterClient Registers => _service.OneSilo.GetRequiredService<SiloRegisters>().Client;
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public Task DisposeAsync() => _service.DisposeAsync();
+    public ValueTask DisposeAsync() => _service.DisposeAsync();
 
-    [SkippableFact]
+    [Fact]
     public async Task A_silo_repairs_cold_registers_and_stores_its_results()
     {
         await StartWithLagAsync(repairs: true);
@@ -25,7 +25,7 @@ public sealed class BackgroundVerifierTests : IAsyncLifetime
             (await VerificationRecord.ReadAsync(Registers, default)).Last?.Slots[1] is { Rows: 7, Behind: 0 });
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Without_repairs_the_lag_stays_and_is_a_metric()
     {
@@ -41,7 +41,7 @@ public sealed class BackgroundVerifierTests : IAsyncLifetime
 
     private async Task StartWithLagAsync(bool repairs)
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         _service.Configure = options => (options.VerifyInterval, options.VerifyRepairs, options.EraseInterval) =
             (TimeSpan.FromMilliseconds(100), repairs, TimeSpan.Zero);
         await _service.InitializeAsync();

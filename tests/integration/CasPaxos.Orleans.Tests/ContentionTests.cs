@@ -6,7 +6,6 @@ using CasPaxos.Registers;
 using CasPaxos.Testing;
 using CasPaxos.Testing.Load;
 using Microsoft.Extensions.DependencyInjection;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.Tests;
 
@@ -20,10 +19,10 @@ public sealed class ContentionTests(ServiceCluster service, ITestOutputHelper ou
     /// <summary>The longest average time of an operation, on a machine that is not busy.</summary>
     private static readonly TimeSpan Ordinary = TimeSpan.FromMilliseconds(100);
 
-    [SkippableFact]
+    [Fact]
     public async Task Three_silos_with_eight_writers_each_change_one_register_and_nobody_waits_two_seconds()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var key = new RegisterKey("contended");
         var silos = service.Cluster.Silos
             .Select(silo => service.Cluster.GetSiloServiceProvider(silo.SiloAddress))

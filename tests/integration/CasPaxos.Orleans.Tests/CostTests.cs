@@ -26,7 +26,7 @@ public sealed class CostTests(CountedCluster service) : IClassFixture<CountedClu
 {
     private IRegisterClient Silo => service.OneSilo.GetRequiredService<IRegisterClient>();
 
-    [SkippableFact]
+    [Fact]
     public async Task A_cold_change_is_two_messages_and_two_statements_a_slot()
     {
         Need();
@@ -36,14 +36,14 @@ public sealed class CostTests(CountedCluster service) : IClassFixture<CountedClu
             check: costs => AssertRounds(costs, writes: 2, reads: 0));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_warm_change_is_one_message_and_one_statement_a_slot()
     {
         Need();
         await CheckAsync(prepare: PutAsync, work: PutAsync, check: costs => AssertRounds(costs, writes: 1, reads: 0));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_agreed_read_is_one_message_a_slot_and_writes_nothing()
     {
         Need();
@@ -53,7 +53,7 @@ public sealed class CostTests(CountedCluster service) : IClassFixture<CountedClu
             check: costs => AssertRounds(costs, writes: 0, reads: 1));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Changes_that_wait_at_one_register_share_their_rounds()
     {
         Need();
@@ -66,7 +66,7 @@ public sealed class CostTests(CountedCluster service) : IClassFixture<CountedClu
             check: costs => AssertShared(costs, most: 15));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Changes_of_many_registers_share_messages_and_commits()
     {
         Need();
@@ -78,7 +78,7 @@ public sealed class CostTests(CountedCluster service) : IClassFixture<CountedClu
             Task.WhenAll(Enumerable.Range(0, 64).Select(i => PutAsync(new RegisterKey($"{stem.Text}/{i}"))));
     }
 
-    private static void Need() => Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+    private static void Need() => Skip.For(PostgresBinaries.SkipReason);
 
     /// <summary>
     /// A round sends requests to three slots, and waits for two. So n rounds have 3n requests. On a busy machine, the

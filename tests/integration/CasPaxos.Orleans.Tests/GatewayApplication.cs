@@ -32,7 +32,7 @@ public sealed class GatewayApplication : IAsyncLifetime
             more?.Invoke(silo);
         }));
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         var (primary, gateways) = (FreePorts.Next(), new[] { FreePorts.Next(), FreePorts.Next() });
         _hosts.Add(BuildSilo(primary, gateways[0], primary));
@@ -45,7 +45,7 @@ public sealed class GatewayApplication : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (var host in Enumerable.Reverse(_hosts))
         {

@@ -10,10 +10,10 @@ namespace CasPaxos.Orleans.Tests;
 /// <summary>The results of the health checks of silos and clients.</summary>
 public sealed class HealthTests
 {
-    [SkippableFact]
+    [Fact]
     public async Task Silos_and_clients_are_degraded_without_one_slot_and_not_ready_without_a_quorum_but_alive()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var cluster = new ServiceCluster();
         await cluster.InitializeAsync();
         try

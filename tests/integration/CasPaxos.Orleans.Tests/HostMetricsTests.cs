@@ -14,7 +14,7 @@ public sealed class HostMetricsTests(StorageServer shared)
 {
     private const string LockWaits = "caspaxos.lock.wait.duration";
 
-    [SkippableFact]
+    [Fact]
     public async Task Two_hosts_in_one_process_see_only_their_own_measurements()
     {
         StorageServer.Need();
@@ -36,7 +36,7 @@ public sealed class HostMetricsTests(StorageServer shared)
         static string HopOf(Measured batch) => $"{batch["hop"]}";
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task OpenTelemetry_exports_both_hosts_and_goes_on_when_one_is_disposed()
     {
         StorageServer.Need();
@@ -65,7 +65,7 @@ public sealed class HostMetricsTests(StorageServer shared)
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task The_gauges_of_a_disposed_host_report_nothing_and_those_of_the_other_go_on()
     {
         StorageServer.Need();

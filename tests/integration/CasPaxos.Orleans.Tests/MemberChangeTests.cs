@@ -22,7 +22,7 @@ public sealed class MemberChangeTests : IAsyncLifetime
 
     private IRegisterCluster Members => _silos.OneSilo.GetRequiredService<IRegisterCluster>();
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await _silos.InitializeAsync();
         if (PostgresBinaries.SkipReason is null)
@@ -31,16 +31,16 @@ public sealed class MemberChangeTests : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _silos.DisposeAsync();
         await (_empty?.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_lost_database_is_replaced_and_another_one_may_then_be_lost()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var keys = Enumerable.Range(0, 50).Select(key => new RegisterKey($"replace/{key}")).ToList();
         foreach (var key in keys)
         {
@@ -69,10 +69,10 @@ public sealed class MemberChangeTests : IAsyncLifetime
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_silo_continues_a_change_whose_process_has_ended()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var controller = new MembershipChanges(
             _silos.OneSilo.GetRequiredService<SiloRegisters>().Client, new MembershipOptions());
 
@@ -84,11 +84,11 @@ public sealed class MemberChangeTests : IAsyncLifetime
         Assert.Equal((3, 1, 3L), (after.PrepareQuorum, after.AcceptQuorum, after.Epoch));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task What_is_not_possible_is_refused_and_changes_nothing()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var nowhere = new MemberChange(Added: "http://db3:7070"); // These silos are no nodes.
         var empty = new MemberChange(Added: $"127.0.0.1:{_empty!.Port}/postgres");
         var taken = new MemberChange(Added: $"127.0.0.1:{_silos.Postgres.Servers[1].Port}/postgres");
@@ -107,11 +107,11 @@ public sealed class MemberChangeTests : IAsyncLifetime
         Assert.Equal(1, (await Members.ReadAsync()).Epoch);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_store_cannot_join_while_one_silo_has_no_login_there()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var (members, change) = (Members, new MemberChange(Added: $"127.0.0.1:{_empty!.Port}/postgres"));
         var login = $"CREATE ROLE other LOGIN SUPERUSER PASSWORD '{_empty.Password}'";
         await Task.WhenAll(_silos.Postgres.Servers.Select(server => server.ExecuteAsync(login)));
@@ -125,7 +125,7 @@ public sealed class MemberChangeTests : IAsyncLifetime
         var other = await _silos.Cluster.StartAdditionalSiloAsync();
 
         var refused = await Eventually.ReachedAsync(
-            () => Record.ExceptionAsync(() => members.PlanAsync(change)), failure => failure is not null);
+            () => Record.ExceptionAsync(() => members.PlanAsync(change)).AsTask(), failure => failure is not null);
         await _empty.ExecuteAsync(login);
         await members.PlanAsync(change);
 

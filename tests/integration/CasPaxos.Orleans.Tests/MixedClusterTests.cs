@@ -24,7 +24,7 @@ public sealed class MixedClusterTests() : StorageSlotServers(1)
 
     private GrainRegisterClient Client => (GrainRegisterClient)Cluster.Client.GetRegisterClient();
 
-    [SkippableFact]
+    [Fact]
     public async Task Registers_are_erased_and_outlive_the_loss_of_a_database_and_then_of_the_storage()
     {
         StorageServer.Need();
@@ -148,7 +148,7 @@ public sealed class MixedClusterTests() : StorageSlotServers(1)
 [Trait("Category", "Slow")]
 public sealed class MostlyStorageTests(StorageServer shared)
 {
-    [SkippableFact]
+    [Fact]
     public async Task Registers_work_and_what_needs_a_listing_says_that_there_is_none()
     {
         StorageServer.Need();

@@ -15,7 +15,7 @@ namespace CasPaxos.Orleans.Tests;
 /// </summary>
 [Collection(StorageServer.Collection)]
 [Trait("Category", "Slow")]
-public sealed class MixedInitTests(StorageServer shared) : IAsyncLifetime, IDisposable
+public sealed class MixedInitTests(StorageServer shared) : IAsyncLifetime
 {
     private const string Storage = "slot 1";
 
@@ -30,7 +30,7 @@ public sealed class MixedInitTests(StorageServer shared) : IAsyncLifetime, IDisp
 
     private ServiceProvider? _services;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _services = StorageSlotHost.Services((Storage, _storage));
         _options.Slots.Add(new CasPaxosSlotOptions { ConnectionString = "" });
@@ -43,21 +43,18 @@ public sealed class MixedInitTests(StorageServer shared) : IAsyncLifetime, IDisp
         }
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (var acceptor in _opened.SelectMany(cluster => cluster.Slots).Select(slot => slot.Acceptor))
         {
             await ((acceptor as IAsyncDisposable)?.DisposeAsync() ?? default);
         }
-    }
 
-    public void Dispose()
-    {
         _hosts.ForEach(host => host.Dispose());
         _services?.Dispose();
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task The_init_draws_incarnations_for_databases_and_takes_that_of_a_storage_from_the_options()
     {
         StorageServer.Need();
@@ -82,7 +79,7 @@ public sealed class MixedInitTests(StorageServer shared) : IAsyncLifetime, IDisp
             Assert.Contains("already initialised", failure.Message, StringComparison.Ordinal));
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(0)] // Slot 0 has its identity. Slots 1 and 2 have none.
     [InlineData(2)] // All slots have their identities, and slot 0 is complete.
     public async Task An_init_that_was_interrupted_at_the_storage_serves_nobody_and_is_resumed(int writesBefore)
@@ -106,7 +103,7 @@ public sealed class MixedInitTests(StorageServer shared) : IAsyncLifetime, IDisp
         Assert.Equal(resumed.ClusterId, (await OpenAsync()).Configuration.ClusterId);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_init_that_was_interrupted_at_a_database_goes_on_where_the_storage_has_its_record()
     {
         StorageServer.Need();
@@ -130,7 +127,7 @@ public sealed class MixedInitTests(StorageServer shared) : IAsyncLifetime, IDisp
         Assert.Equal(resumed.ClusterId, (await OpenAsync()).Configuration.ClusterId);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_cluster_opens_without_a_slot_of_either_kind_and_the_slot_serves_when_it_is_back(bool storage)
@@ -165,7 +162,7 @@ public sealed class MixedInitTests(StorageServer shared) : IAsyncLifetime, IDisp
         Assert.IsType<AcceptorReply.Promised>(reply);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Slots_open_in_any_order_and_a_storage_of_another_incarnation_is_no_member()
     {
         StorageServer.Need();
@@ -180,7 +177,7 @@ public sealed class MixedInitTests(StorageServer shared) : IAsyncLifetime, IDisp
         Assert.Contains(other.Warnings, static warning => warning.Contains("is no member", StringComparison.Ordinal));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_database_and_an_ado_net_storage_on_one_server_are_refused() // T-O5
     {
         StorageServer.Need();
@@ -206,7 +203,7 @@ public sealed class MixedInitTests(StorageServer shared) : IAsyncLifetime, IDisp
         Assert.Contains(fault, opening.Message, StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_cluster_of_databases_alone_is_initialised_by_the_same_call()
     {
         StorageServer.Need();

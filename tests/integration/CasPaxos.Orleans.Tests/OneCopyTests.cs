@@ -11,12 +11,12 @@ namespace CasPaxos.Orleans.Tests;
 /// <summary>A silo with an acceptor gets large values from that one alone (rule 13).</summary>
 public sealed class OneCopyTests(ServiceCluster service) : IClassFixture<ServiceCluster>
 {
-    [SkippableTheory]
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Other_silos_answer_a_read_with_summaries(bool isSealed)
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var registers = service.OneSilo.GetRequiredService<IRegisterClient>();
         var (key, value) = (new RegisterKey($"one-copy/{isSealed}"), new byte[100_000]);
         new Random(1).NextBytes(value);

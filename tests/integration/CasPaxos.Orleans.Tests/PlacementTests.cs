@@ -3,7 +3,6 @@ using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.Tests;
 
@@ -12,11 +11,11 @@ namespace CasPaxos.Orleans.Tests;
 /// </summary>
 public sealed class PlacementTests(ITestOutputHelper output)
 {
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Every_acceptor_is_on_a_silo_of_its_slot()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var service = new ServiceCluster
         {
             Configure = options =>
@@ -52,11 +51,11 @@ public sealed class PlacementTests(ITestOutputHelper output)
         }
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task An_acceptor_whose_silo_is_stopped_moves_and_returns_with_it()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var service = new ServiceCluster();
         await service.InitializeAsync();
         try
@@ -86,11 +85,11 @@ public sealed class PlacementTests(ITestOutputHelper output)
         }
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task With_strict_placement_a_slot_without_a_silo_is_down_and_the_others_go_on()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var service = new ServiceCluster
         {
             Silos = 2,
@@ -114,12 +113,12 @@ public sealed class PlacementTests(ITestOutputHelper output)
         }
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     [Trait("Category", "Timing")]
     public async Task With_a_majority_of_databases_down_operations_end_in_time_and_nothing_is_applied_later()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var service = new ServiceCluster { Configure = options => options.Timeout = TimeSpan.FromSeconds(2) };
         await service.InitializeAsync();
         try
@@ -156,11 +155,11 @@ public sealed class PlacementTests(ITestOutputHelper output)
         }
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Deleted_registers_are_erased_from_every_database_in_the_background()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var service = new ServiceCluster
         {
             Configure = options =>

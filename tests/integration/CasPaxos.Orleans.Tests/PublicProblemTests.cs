@@ -11,7 +11,7 @@ namespace CasPaxos.Orleans.Tests;
 [Trait("Category", "Slow")]
 public sealed class PublicProblemTests
 {
-    [SkippableTheory]
+    [Theory]
     [InlineData("killed")]
     [InlineData("paused")]
     [InlineData("DROP SCHEMA caspaxos CASCADE")]
@@ -20,7 +20,7 @@ public sealed class PublicProblemTests
     [InlineData("ALTER ROLE postgres NOLOGIN")]
     public async Task No_answer_of_a_cluster_whose_databases_fail_says_where_they_are(string failure)
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var service = new ServiceCluster
         {
             Silos = 1,

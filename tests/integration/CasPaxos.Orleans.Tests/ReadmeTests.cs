@@ -7,10 +7,10 @@ namespace CasPaxos.Orleans.Tests;
 /// <summary>The samples in docs/registers.md and its reference page compile and run.</summary>
 public sealed class ReadmeTests
 {
-    [SkippableFact]
+    [Fact]
     public async Task The_samples_of_the_readme_run()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var postgres = await PostgresTestCluster.StartAsync(
             server: new PostgresServerOptions { InMemory = true });
         var builder = new InProcessTestClusterBuilder(1);

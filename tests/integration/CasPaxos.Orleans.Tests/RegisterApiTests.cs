@@ -16,7 +16,7 @@ public sealed class RegisterApiTests(RegisterApiTests.WithChanges service) : ICl
 
     private IGrainFactory Grains => service.Cluster.Client;
 
-    [SkippableFact]
+    [Fact]
     public async Task Every_operation_answers_as_it_does_without_Orleans()
     {
         Need();
@@ -46,7 +46,7 @@ public sealed class RegisterApiTests(RegisterApiTests.WithChanges service) : ICl
     }
 
     // Clients send durations, so the clock of a client is never compared with that of a silo.
-    [SkippableTheory]
+    [Theory]
     [InlineData(-20)]
     [InlineData(3600)]
     public async Task A_client_whose_clock_is_wrong_is_answered_like_any_other(int seconds)
@@ -62,7 +62,7 @@ public sealed class RegisterApiTests(RegisterApiTests.WithChanges service) : ICl
     }
 
     // Within a silo, Orleans passes messages without copying them (rule 23).
-    [SkippableFact]
+    [Fact]
     public async Task A_buffer_that_changes_while_grains_of_one_silo_use_it_changes_no_answer()
     {
         Need();
@@ -89,7 +89,7 @@ public sealed class RegisterApiTests(RegisterApiTests.WithChanges service) : ICl
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Typed_registers_are_addressed_by_string_Guid_and_integer()
     {
         Need();
@@ -104,7 +104,7 @@ public sealed class RegisterApiTests(RegisterApiTests.WithChanges service) : ICl
         Assert.Equal("integer", (await Grains.GetRegister<string>("4711").ReadAsync()).Value);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Values_can_be_what_the_application_serializes_by_Orleans()
     {
         Need();
@@ -118,7 +118,7 @@ public sealed class RegisterApiTests(RegisterApiTests.WithChanges service) : ICl
         Assert.Equal("seven", (await register.ReadAsync()).Value![7]);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_change_of_the_application_runs_on_the_silos_by_name()
     {
         Need();
@@ -137,7 +137,7 @@ public sealed class RegisterApiTests(RegisterApiTests.WithChanges service) : ICl
         Assert.Equal("abab", Text(Assert.IsType<Outcome.Applied>(await Registers.GetAsync(key)).Current));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_possibly_stale_read_says_what_was_last_seen_and_reads_where_nothing_was()
     {
         Need();
@@ -151,7 +151,7 @@ public sealed class RegisterApiTests(RegisterApiTests.WithChanges service) : ICl
         Assert.Equal("seen", Text(seen.Current));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Registers_are_listed_by_prefix_page_by_page()
     {
         Need();
@@ -174,7 +174,7 @@ public sealed class RegisterApiTests(RegisterApiTests.WithChanges service) : ICl
     }
 
     // When a silo stops, it deactivates as many grains at once.
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Ten_thousand_at_once_are_all_done_where_their_time_allows_it()
     {
@@ -190,7 +190,7 @@ public sealed class RegisterApiTests(RegisterApiTests.WithChanges service) : ICl
         Assert.True(failures.Count == 0, $"{failures.Count}, such as {failures.FirstOrDefault()}");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task What_no_register_can_be_asked_for_throws_and_names_the_limit()
     {
         Need();
@@ -203,7 +203,7 @@ public sealed class RegisterApiTests(RegisterApiTests.WithChanges service) : ICl
         Assert.Contains("1024", key.Message, StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_value_of_the_largest_size_and_a_key_of_any_characters_travel_whole()
     {
         Need();
@@ -217,7 +217,7 @@ public sealed class RegisterApiTests(RegisterApiTests.WithChanges service) : ICl
         Assert.True(read.Current.Payload.Span.SequenceEqual(value));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_sealed_read_answers_what_is_there_or_that_nothing_is()
     {
         Need();
@@ -232,7 +232,7 @@ public sealed class RegisterApiTests(RegisterApiTests.WithChanges service) : ICl
         Assert.Equal((put.ETag, "x"), (present.ETag, Text(present.Current)));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_operation_that_is_tried_again_under_its_id_is_recognised_on_another_silo()
     {
         Need();
@@ -253,7 +253,7 @@ public sealed class RegisterApiTests(RegisterApiTests.WithChanges service) : ICl
         Assert.Equal("5", Text(Assert.IsType<Outcome.Applied>(await Registers.GetAsync(key)).Current));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Cancelling_stops_waiting_and_says_what_is_known()
     {
         Need();
@@ -264,7 +264,7 @@ public sealed class RegisterApiTests(RegisterApiTests.WithChanges service) : ICl
             () => Registers.PutAsync(NewKey(), Bytes("x"), cancelled.Token));
     }
 
-    [SkippableFact]
+    [Fact]
     public void Exceptions_survive_the_wire_with_what_they_know()
     {
         Need();
@@ -282,7 +282,7 @@ public sealed class RegisterApiTests(RegisterApiTests.WithChanges service) : ICl
         Assert.IsAssignableFrom<OrleansException>(other);
     }
 
-    private static void Need() => Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+    private static void Need() => Skip.For(PostgresBinaries.SkipReason);
 
     private static RegisterKey NewKey() => new($"api/{Interlocked.Increment(ref _keys)}");
 

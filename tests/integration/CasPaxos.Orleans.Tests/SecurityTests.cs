@@ -13,10 +13,10 @@ public sealed class SecurityTests(ServiceCluster service) : IClassFixture<Servic
 {
     private static readonly Guid Nonce = Guid.NewGuid();
 
-    [SkippableFact]
+    [Fact]
     public async Task A_client_cannot_ask_an_acceptor_anything_even_if_it_knows_the_incarnation()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var incarnation = service.Postgres.Cluster.Configuration.Incarnations[0];
         var acceptor = service.Cluster.Client.GetGrain<IAcceptorGrain>("0/0");
 
@@ -26,10 +26,10 @@ public sealed class SecurityTests(ServiceCluster service) : IClassFixture<Servic
             () => acceptor.ScanAsync(Nonce, new ScanRequestMessage(incarnation, 1, "", null, 10, null, false)));
     }
 
-    [SkippableFact]
+    [Fact]
     public void The_calls_of_other_grains_pass_no_filter_for_these_checks()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var runtime = typeof(global::Orleans.Runtime.Silo).Assembly.GetType(OrleansInternals.Calls.Client)!;
 
         var filters = runtime
@@ -39,10 +39,10 @@ public sealed class SecurityTests(ServiceCluster service) : IClassFixture<Servic
         Assert.Empty(Assert.IsType<List<IIncomingGrainCallFilter>>(filters));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_client_without_the_right_Admin_can_neither_survey_the_cluster_nor_make_silos_connect()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var client = (GrainRegisterClient)service.Registers;
 
         await Assert.ThrowsAsync<UnauthorizedAccessException>(() => client.SurveyAsync(default));
@@ -51,10 +51,10 @@ public sealed class SecurityTests(ServiceCluster service) : IClassFixture<Servic
             () => service.Cluster.Client.GetGrain<Service.IStoreProbeGrain>("any").ProbeAsync("127.0.0.1:1/db"));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Whoever_does_not_know_the_incarnation_learns_nothing_wherever_the_call_comes_from()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var silo = service.OneSilo;
         var acceptor = silo.GetRequiredService<IGrainFactory>().GetGrain<IAcceptorGrain>("0/0");
         var known = service.Postgres.Cluster.Configuration.Incarnations[0];
@@ -73,10 +73,10 @@ public sealed class SecurityTests(ServiceCluster service) : IClassFixture<Servic
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task The_status_tells_no_client_an_incarnation()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
 
         var status = await new GrainRegisterClient(service.Cluster.Client).StatusAsync();
 
@@ -88,10 +88,10 @@ public sealed class SecurityTests(ServiceCluster service) : IClassFixture<Servic
 
     // Orleans reacts to some of these values: with "Ping", a silo answers instead of the grain. Also, a batch may
     // contain the calls of other clients.
-    [SkippableFact]
+    [Fact]
     public async Task What_a_client_sends_beside_its_call_does_not_reach_the_acceptors()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var arrived = new ConcurrentBag<object?>();
         var watched = new ServiceCluster
         {

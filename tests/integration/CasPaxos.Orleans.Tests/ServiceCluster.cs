@@ -43,7 +43,7 @@ public class ServiceCluster : IAsyncLifetime
     public Action<ISiloBuilder>? ConfigureSilo { get; set; }
 
     /// <inheritdoc/>
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (PostgresBinaries.SkipReason is not null)
         {
@@ -73,7 +73,7 @@ public class ServiceCluster : IAsyncLifetime
     }
 
     /// <inheritdoc/>
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_cluster is not null)
         {

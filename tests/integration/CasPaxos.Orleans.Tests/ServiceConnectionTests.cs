@@ -15,10 +15,10 @@ public sealed class ServiceConnectionTests
 {
     private const string Finished = "finished";
 
-    [SkippableFact]
+    [Fact]
     public async Task The_service_has_one_pool_with_others_that_finish_their_connections_alike()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var server = await PostgresServer.StartAsync(new PostgresServerOptions { InMemory = true });
         var options = new CasPaxosOptions { ConfigureDataSource = Finish };
         options.Slots.Add(new CasPaxosSlotOptions { ConnectionString = server.ConnectionString() });
@@ -37,10 +37,10 @@ public sealed class ServiceConnectionTests
         Assert.Equal((1, 1), (byService, byBoth));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_slot_by_the_key_of_a_data_source_is_initialised_and_opened_over_it()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var server = await PostgresServer.StartAsync(new PostgresServerOptions { InMemory = true });
         await using var source = NpgsqlDataSource.Create($"{server.ConnectionString()};Application Name={Finished}");
         var options = new CasPaxosOptions();

@@ -25,7 +25,7 @@ public sealed class StorageListingTests(StorageServer shared) : IDisposable
         Npgsql.NpgsqlConnection.ClearAllPools();
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Pages_have_values_tombstones_and_promises_in_order_and_the_floors_of_erased_registers()
     {
         var acceptor = await BeginAsync();
@@ -49,7 +49,7 @@ public sealed class StorageListingTests(StorageServer shared) : IDisposable
         Assert.All([first, second], page => Assert.Equal(new Floors(B(9), 7), page.Floors));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Each_epoch_lists_all_that_was_accepted_before_it_and_only_for_a_change()
     {
         var acceptor = await BeginAsync();
@@ -70,7 +70,7 @@ public sealed class StorageListingTests(StorageServer shared) : IDisposable
             StringComparison.Ordinal);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("PayloadBinary = NULL", "was cleared")]
     [InlineData("PayloadBinary = 'nonsense'", "cannot be read")]
     [InlineData("GrainIdExtensionString = GrainIdExtensionString || '0'", "does not hold its register")]
@@ -85,7 +85,7 @@ public sealed class StorageListingTests(StorageServer shared) : IDisposable
         Assert.Contains(problem, await RefusedAsync(acceptor, All), StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_storage_whose_queries_use_another_table_is_not_taken_for_an_empty_one()
     {
         StorageServer.Need();

@@ -20,15 +20,15 @@ public abstract class StorageLostWritesSuite(string invariant) : IAsyncLifetime
 
     private protected StorageReplicas Silo => _silo!;
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public virtual Task DisposeAsync()
+    public virtual ValueTask DisposeAsync()
     {
         _silo?.Dispose();
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_table_that_is_restored_in_the_running_server_refuses_and_the_original_may_return(bool restarts)
@@ -47,7 +47,7 @@ public abstract class StorageLostWritesSuite(string invariant) : IAsyncLifetime
         await ReadsAsync(1, B(2), "new");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_silo_that_has_not_seen_the_lost_writes_learns_of_them_from_the_other_replicas()
     {
         await BeginAsync();
@@ -65,7 +65,7 @@ public abstract class StorageLostWritesSuite(string invariant) : IAsyncLifetime
         await idle.RefusedAsync(1, Lost);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_operator_who_accepts_the_loss_deletes_the_marks_while_no_silo_runs()
     {
         await BeginAsync();
@@ -85,7 +85,7 @@ public abstract class StorageLostWritesSuite(string invariant) : IAsyncLifetime
         await ReadsAsync(1, B(1), "old");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Silos_that_write_at_once_refuse_nothing()
     {
         await BeginAsync();
@@ -147,13 +147,13 @@ public sealed class StorageLostWritesPostgresTests() : StorageLostWritesSuite("N
 {
     private PostgresServer[] _servers = [];
 
-    public override async Task DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
         await base.DisposeAsync();
         await Task.WhenAll(_servers.Select(server => server.DisposeAsync().AsTask()));
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     [Trait("Category", "Slow")]
@@ -177,7 +177,7 @@ public sealed class StorageLostWritesPostgresTests() : StorageLostWritesSuite("N
         await Silo.RefusedAsync(1, Lost);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     [Trait("Category", "Slow")]
@@ -200,7 +200,7 @@ public sealed class StorageLostWritesPostgresTests() : StorageLostWritesSuite("N
         await AcceptAsync(B(2), "new", 1);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Two_of_three_serve_after_a_crash_of_all_servers_and_the_silo()
     {
@@ -214,7 +214,7 @@ public sealed class StorageLostWritesPostgresTests() : StorageLostWritesSuite("N
         await AcceptAsync(B(2), "new", 1, 2);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_replica_serves_beside_one_that_hangs_and_is_not_blamed_for_two()
     {
@@ -261,7 +261,7 @@ public sealed class StorageLostWritesPostgresTests() : StorageLostWritesSuite("N
 public sealed class StorageLostWritesMariaDbTests(MariaDbFixture shared)
     : StorageLostWritesSuite(MariaDbFixture.Invariant)
 {
-    [SkippableFact]
+    [Fact]
     public async Task The_replicas_serve_after_a_crash_of_the_server()
     {
         await BeginAsync();
@@ -271,7 +271,7 @@ public sealed class StorageLostWritesMariaDbTests(MariaDbFixture shared)
         await ReadsAsync(1, B(1), "old");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Replicas_on_a_server_with_another_id_do_not_vouch_for_each_other()
     {
         await BeginAsync();

@@ -15,16 +15,16 @@ public sealed class MariaDbFixture : IAsyncLifetime
 
     public MariaDbServer? Server { get; private set; }
 
-    public async Task InitializeAsync() =>
+    public async ValueTask InitializeAsync() =>
         Server = MariaDbServer.SkipReason is null ? await MariaDbServer.StartAsync() : null;
 
-    public async Task DisposeAsync() => await (Server?.DisposeAsync() ?? ValueTask.CompletedTask);
+    public async ValueTask DisposeAsync() => await (Server?.DisposeAsync() ?? ValueTask.CompletedTask);
 
     /// <summary>Makes a database with this project's tables for grain states.</summary>
     public Task<string> NewDatabaseAsync()
     {
-        Skip.If(Server is null, MariaDbServer.SkipReason);
-        return Server.CreateStorageAsync($"storage_{Interlocked.Increment(ref _databases)}");
+        Skip.For(MariaDbServer.SkipReason);
+        return Server!.CreateStorageAsync($"storage_{Interlocked.Increment(ref _databases)}");
     }
 }
 
@@ -51,7 +51,7 @@ public sealed class StorageMariaDbTests(MariaDbFixture shared) : IDisposable
 
     public void Dispose() => _hosts.ForEach(host => host.Dispose());
 
-    [SkippableTheory] // T-O2
+    [Theory] // T-O2
     [InlineData(WithoutKey, "no unique key")]
     [InlineData($"{WithoutKey}, ADD KEY (GrainIdHash, GrainTypeHash)", "no unique key")] // As in Orleans' script.
     [InlineData($"{WithoutKey}, ADD UNIQUE (GrainIdHash, Version)", "no unique key")]
@@ -70,7 +70,7 @@ public sealed class StorageMariaDbTests(MariaDbFixture shared) : IDisposable
         Assert.False(failure.MayPass);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_server_that_would_forget_what_it_confirmed_is_refused()
     {
         var database = await shared.NewDatabaseAsync();
@@ -88,7 +88,7 @@ public sealed class StorageMariaDbTests(MariaDbFixture shared) : IDisposable
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Of_two_first_writers_one_wins_unless_the_key_is_missing() // T-O2
     {
         var database = await shared.NewDatabaseAsync();
@@ -121,7 +121,7 @@ public sealed class StorageMariaDbTests(MariaDbFixture shared) : IDisposable
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_large_value_of_any_bytes_comes_back_unchanged()
     {
         var database = await shared.NewDatabaseAsync();

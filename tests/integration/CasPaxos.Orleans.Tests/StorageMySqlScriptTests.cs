@@ -9,13 +9,13 @@ namespace CasPaxos.Orleans.Tests;
 [Trait("Category", "Slow")]
 public sealed class StorageMySqlScriptTests
 {
-    [SkippableTheory]
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Of_all_who_write_clear_or_delete_with_one_ETag_exactly_one_succeeds(bool isMySql)
     {
         var reason = isMySql ? MariaDbServer.MySqlSkipReason : MariaDbServer.SkipReason;
-        Skip.If(reason is not null, reason);
+        Skip.For(reason);
         await using var server = await (isMySql ? MariaDbServer.StartMySqlAsync() : MariaDbServer.StartAsync());
         var database = await server.CreateStorageAsync("states");
         foreach (var deletes in new[] { false, true })

@@ -19,7 +19,7 @@ public sealed class StorageSlotAdoNetTests(StorageServer shared) : IDisposable
 
     public void Dispose() => _hosts.ForEach(host => host.Dispose());
 
-    [SkippableFact]
+    [Fact]
     public async Task A_table_without_a_unique_key_is_refused_with_what_to_run_and_taken_once_that_was_run() // T-O2
     {
         StorageServer.Need();
@@ -44,7 +44,7 @@ public sealed class StorageSlotAdoNetTests(StorageServer shared) : IDisposable
         Assert.Empty(opened.Warnings);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData($"CREATE UNIQUE INDEX i ON orleansstorage ({Names})", true)]
     [InlineData($"CREATE UNIQUE INDEX i ON orleansstorage ({Names}) NULLS NOT DISTINCT", true)]
     [InlineData($"ALTER TABLE orleansstorage ADD UNIQUE ({Names})", true)]
@@ -72,7 +72,7 @@ public sealed class StorageSlotAdoNetTests(StorageServer shared) : IDisposable
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Without_the_key_two_first_writers_both_win() // This is T-O2 itself, and the reason for the check.
     {
         StorageServer.Need();
@@ -100,7 +100,7 @@ public sealed class StorageSlotAdoNetTests(StorageServer shared) : IDisposable
         Assert.NotEqual(0, bothWon);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_database_without_the_table_is_refused_with_what_to_run()
     {
         StorageServer.Need();
@@ -112,7 +112,7 @@ public sealed class StorageSlotAdoNetTests(StorageServer shared) : IDisposable
         Assert.Contains("no table OrleansStorage", failure.Message, StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_server_that_would_forget_what_it_confirmed_is_refused()
     {
         StorageServer.Need();
@@ -124,7 +124,7 @@ public sealed class StorageSlotAdoNetTests(StorageServer shared) : IDisposable
         Assert.Contains("synchronous_commit", failure.Message, StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Orleans_own_registration_works_and_is_refused_while_nothing_checks_it()
     {
         StorageServer.Need();
@@ -146,7 +146,7 @@ public sealed class StorageSlotAdoNetTests(StorageServer shared) : IDisposable
         Assert.IsType<AcceptorReply.Promised>(reply);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_storage_with_a_data_source_instead_of_a_connection_string_is_checked_and_serves()
     {
         StorageServer.Need();
@@ -161,7 +161,7 @@ public sealed class StorageSlotAdoNetTests(StorageServer shared) : IDisposable
         Assert.IsType<AcceptorReply.Promised>(reply);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Two_slots_on_one_server_are_refused_unless_that_is_allowed() // T-O5
     {
         StorageServer.Need();
@@ -181,7 +181,7 @@ public sealed class StorageSlotAdoNetTests(StorageServer shared) : IDisposable
         Assert.Contains("system_identifier", failure.Message, StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_silo_whose_slots_table_has_no_unique_key_does_not_start()
     {
         StorageServer.Need();

@@ -14,7 +14,7 @@ public sealed class StorageSlotClusterTests() : StorageSlotServers(0, 1, 2)
 
     private IRegisterClient Registers => Cluster.Client.GetRegisterClient();
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Timing")]
     public async Task Registers_work_and_go_on_when_a_server_is_killed_and_a_silo_even_starts_without_it()
     {

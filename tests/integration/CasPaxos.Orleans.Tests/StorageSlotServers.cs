@@ -16,7 +16,7 @@ public abstract class StorageSlotServers(params int[] storages) : IAsyncLifetime
     protected InProcessTestCluster Cluster => _cluster!;
 
     /// <inheritdoc/>
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (PostgresBinaries.SkipReason is not null)
         {
@@ -34,7 +34,7 @@ public abstract class StorageSlotServers(params int[] storages) : IAsyncLifetime
     }
 
     /// <inheritdoc/>
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_cluster is not null)
         {

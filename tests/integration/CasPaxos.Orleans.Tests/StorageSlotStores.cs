@@ -19,9 +19,9 @@ public sealed class StorageServer : IAsyncLifetime
 
     public PostgresServer Server => _server ?? throw new InvalidOperationException("Call Need first.");
 
-    public static void Need() => Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+    public static void Need() => Skip.For(PostgresBinaries.SkipReason);
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (PostgresBinaries.SkipReason is null)
         {
@@ -29,7 +29,7 @@ public sealed class StorageServer : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_server is not null)
         {
@@ -71,9 +71,9 @@ public sealed class StoragePostgresTests(StorageServer shared) : AcceptorSuite, 
 {
     private readonly List<PostgresCluster> _open = [];
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (var cluster in _open)
         {
@@ -175,7 +175,7 @@ public sealed class StorageMemorySilo : IAsyncLifetime
     public IGrainStorage Storage => new WithoutLifecycle(
         _cluster!.Silos[0].ServiceProvider.GetRequiredKeyedService<IGrainStorage>(StorageSlotHost.Name));
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         var builder = new InProcessTestClusterBuilder(1);
         builder.ConfigureSilo((_, silo) => silo.AddMemoryGrainStorage(StorageSlotHost.Name));
@@ -183,7 +183,7 @@ public sealed class StorageMemorySilo : IAsyncLifetime
         await _cluster.DeployAsync();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_cluster is not null)
         {

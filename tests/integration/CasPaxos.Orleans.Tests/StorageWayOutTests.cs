@@ -12,7 +12,7 @@ namespace CasPaxos.Orleans.Tests;
 /// Three replicas in ADO.NET grain storage move into tables of their own, in the same databases, as
 /// docs/runbooks/leave-grain-storage.md says.
 /// </summary>
-public sealed class StorageWayOutTests : IAsyncLifetime, IDisposable
+public sealed class StorageWayOutTests : IAsyncLifetime
 {
     private const string Service = "way out";
 
@@ -29,17 +29,16 @@ public sealed class StorageWayOutTests : IAsyncLifetime, IDisposable
 
     private IServiceProvider Silo => _cluster!.Silos[0].ServiceProvider;
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public void Dispose() => _scope.Dispose();
-
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await (_cluster?.DisposeAsync() ?? ValueTask.CompletedTask);
         await Task.WhenAll(_servers.Select(server => server.DisposeAsync().AsTask()));
+        _scope.Dispose();
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task On_PostgreSQL_all_three_move_although_one_has_lost_its_table()
     {
         StorageServer.Need();
@@ -52,14 +51,14 @@ public sealed class StorageWayOutTests : IAsyncLifetime, IDisposable
         await MoveAsync(registers: 100, () => servers[0].ExecuteAsync("TRUNCATE OrleansStorage"));
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(false, 1050)] // More than one step of a change.
     [InlineData(true, 100)]
     [Trait("Category", "Slow")]
     public async Task On_MariaDB_and_MySQL_all_three_move(bool isMySql, int registers)
     {
         var reason = isMySql ? MariaDbServer.MySqlSkipReason : MariaDbServer.SkipReason;
-        Skip.If(reason is not null, reason);
+        Skip.For(reason);
         var server = await (isMySql ? MariaDbServer.StartMySqlAsync() : MariaDbServer.StartAsync());
         _servers.Add(server);
         _invariant = MariaDbServer.Invariant;

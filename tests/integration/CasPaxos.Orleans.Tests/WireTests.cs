@@ -21,7 +21,8 @@ public sealed class WireTests : IDisposable
 
     private readonly ServiceProvider _services = new ServiceCollection().AddSerializer().BuildServiceProvider();
 
-    public static TheoryData<AcceptorReply> Replies => new(
+    public static TheoryData<AcceptorReply> Replies =>
+    [
         new AcceptorReply.Promised(Ballot.Zero, default, VersionFloor: 7),
         new AcceptorReply.Promised(B(3), Bytes("v")),
         new AcceptorReply.Accepted(B(3)),
@@ -32,9 +33,11 @@ public sealed class WireTests : IDisposable
         new AcceptorReply.Kept(B(3)),
         new AcceptorReply.Fenced(9),
         new AcceptorReply.Behind(9),
-        new AcceptorReply.Denied("why"));
+        new AcceptorReply.Denied("why"),
+    ];
 
-    public static TheoryData<Change> Changes => new(
+    public static TheoryData<Change> Changes =>
+    [
         new Change.Read(),
         new Change.SealedRead(),
         new Change.Put(Bytes("v")),
@@ -45,7 +48,8 @@ public sealed class WireTests : IDisposable
         new Change.Delete(null),
         new Change.Increment(-3),
         new Change.Append(Bytes("v")),
-        new Change.Custom("name", Bytes("v")));
+        new Change.Custom("name", Bytes("v")),
+    ];
 
     [Theory]
     [MemberData(nameof(Replies))]

@@ -18,12 +18,12 @@ public sealed class AuditTests : IDisposable
     [Fact]
     public async Task A_transitive_package_with_an_advisory_is_named_and_fails_the_audit()
     {
-        await using var server = new AdvisoryServer(Advisory("xunit.assert", severity: 0));
+        await using var server = new AdvisoryServer(Advisory("xunit.v3.assert", severity: 0));
 
         var (status, printed) = await AuditAsync(server.Index);
 
         Assert.True(status == Vulnerable, printed);
-        Assert.Contains("xunit.assert", printed);
+        Assert.Contains("xunit.v3.assert", printed);
         Assert.Contains("https://example.org/advisory", printed);
     }
 
@@ -31,7 +31,7 @@ public sealed class AuditTests : IDisposable
     [Trait("Category", "Slow")]
     public async Task An_advisory_of_other_versions_is_no_finding()
     {
-        await using var server = new AdvisoryServer(Advisory("xunit.assert", severity: 3, versions: "(, 1.0.0)"));
+        await using var server = new AdvisoryServer(Advisory("xunit.v3.assert", severity: 3, versions: "(, 1.0.0)"));
 
         var (status, printed) = await AuditAsync(server.Index);
 
@@ -91,7 +91,7 @@ public sealed class AuditTests : IDisposable
         await File.WriteAllTextAsync(project, $"""
             <Project Sdk="Microsoft.NET.Sdk">
               <PropertyGroup><TargetFramework>net11.0</TargetFramework></PropertyGroup>
-              <ItemGroup><PackageReference Include="xunit" Version="{XunitVersion()}" /></ItemGroup>
+              <ItemGroup><PackageReference Include="xunit.v3.mtp-off" Version="{XunitVersion()}" /></ItemGroup>
             </Project>
             """);
         await File.WriteAllTextAsync(_scope.PathOf("nuget.config"), $"""
@@ -119,7 +119,7 @@ public sealed class AuditTests : IDisposable
     private static string XunitVersion()
     {
         var pin = File.ReadLines(Checkout.PathOf("Directory.Packages.props"))
-            .Single(line => line.Contains("\"xunit\"", StringComparison.Ordinal));
+            .Single(line => line.Contains("\"xunit.v3.mtp-off\"", StringComparison.Ordinal));
         return pin.Split('"')[3];
     }
 }

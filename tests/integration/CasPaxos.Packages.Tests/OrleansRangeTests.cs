@@ -6,10 +6,10 @@ namespace CasPaxos.Packages.Tests;
 /// <summary>The libraries rely on internals of Orleans and of each other, so they accept few versions.</summary>
 public sealed class OrleansRangeTests(PackageFeed feed) : IClassFixture<PackageFeed>
 {
-    [SkippableFact]
+    [Fact]
     public void Every_dependency_on_Orleans_ends_before_its_next_minor_version()
     {
-        Skip.IfNot(feed.HasOrleans, "Only CasPaxos.slnf is built, so there is no package for Orleans.");
+        Assert.SkipUnless(feed.HasOrleans, "Only CasPaxos.slnf is built, so there is no package for Orleans.");
 
         var ranges = feed.Packages.SelectMany(static package => RangesOf(package, "Microsoft.Orleans.")).ToList();
 

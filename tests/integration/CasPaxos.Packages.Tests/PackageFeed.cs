@@ -6,7 +6,7 @@ using CasPaxos.Testing;
 namespace CasPaxos.Packages.Tests;
 
 /// <summary>One <see cref="LocalFeed"/> for all tests, and the applications in <c>Consumers</c>.</summary>
-public sealed class PackageFeed : IAsyncLifetime, IDisposable
+public sealed class PackageFeed : IAsyncLifetime
 {
     /// <summary>A version that is never published.</summary>
     public const string Version = LocalFeed.Version;
@@ -24,11 +24,13 @@ public sealed class PackageFeed : IAsyncLifetime, IDisposable
         package => Path.GetFileName(package).StartsWith("CasPaxos.Orleans.0", StringComparison.Ordinal));
 
     /// <summary>Packs the built projects.</summary>
-    public Task InitializeAsync() => _feed.PackAsync();
+    public async ValueTask InitializeAsync() => await _feed.PackAsync();
 
-    public Task DisposeAsync() => Task.CompletedTask;
-
-    public void Dispose() => _feed.Dispose();
+    public ValueTask DisposeAsync()
+    {
+        _feed.Dispose();
+        return ValueTask.CompletedTask;
+    }
 
     /// <summary>Restores and builds an application, and runs it.</summary>
     /// <returns>The output of the application.</returns>

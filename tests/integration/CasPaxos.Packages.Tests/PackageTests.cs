@@ -35,11 +35,11 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
         }
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task An_application_with_the_package_of_PostgreSQL_runs_a_register()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var postgres = await PostgresTestCluster.StartAsync();
 
         var printed = await feed.RunAsync("Postgres", [.. Patiently(postgres)]);
@@ -47,12 +47,12 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
         Assert.Equal("visits 42, swapped True", printed);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task An_application_with_the_package_of_Orleans_runs_a_register()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
-        Skip.IfNot(feed.HasOrleans, "Only CasPaxos.slnf is built, so there is no package for Orleans.");
+        Skip.For(PostgresBinaries.SkipReason);
+        Assert.SkipUnless(feed.HasOrleans, "Only CasPaxos.slnf is built, so there is no package for Orleans.");
         await using var postgres = await PostgresTestCluster.StartAsync();
 
         var printed = await feed.RunAsync(
@@ -61,11 +61,11 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
         Assert.Equal("visits 42, swapped True", printed);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task An_application_backs_up_undoes_and_forgets_through_the_public_administration()
     {
-        Skip.IfNot(feed.HasOrleans, "Only CasPaxos.slnf is built, so there is no package for Orleans.");
+        Assert.SkipUnless(feed.HasOrleans, "Only CasPaxos.slnf is built, so there is no package for Orleans.");
         await using var scope = new TestScope();
 
         var printed = await feed.RunAsync("Admin", [PackageFeed.FreePort(), scope.PathOf()]);
@@ -85,16 +85,16 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
 
     private static string Samples => Checkout.PathOf("tests", "integration", "CasPaxos.Migration.Tests", "Samples");
 
-    [SkippableFact]
+    [Fact]
     public Task The_application_of_the_latest_release_finds_what_it_has_stored() =>
         The_application_of_a_release_finds_what_it_has_stored(LatestRelease);
 
-    [SkippableTheory]
+    [Theory]
     [Trait("Category", "Slow")]
     [MemberData(nameof(EarlierReleases))]
     public async Task The_application_of_a_release_finds_what_it_has_stored(string release)
     {
-        Skip.IfNot(feed.HasOrleans, "Only CasPaxos.slnf is built, so there is no package for Orleans.");
+        Assert.SkipUnless(feed.HasOrleans, "Only CasPaxos.slnf is built, so there is no package for Orleans.");
         await using var scope = new TestScope();
         await using var archive = new GZipStream(
             File.OpenRead(Path.Combine(Samples, release, "application.tar.gz")), CompressionMode.Decompress);

@@ -13,10 +13,10 @@ public sealed class ResumeTests : IDisposable
         mkdir -p programs checkout/{scripts,docs,tests} checkout/{Code,Pages}/bin/Release/net11.0
         cat >programs/dotnet <<'END'
         #!/usr/bin/env bash
-        [ "$1" = test ] || exit 0
-        name=$(basename "$2" .dll)
+        [[ $1 == *.Tests.dll ]] || exit 0
+        name=$(basename "$1" .dll)
         echo "${name%.Tests}" >>"$RAN"
-        bash "$2" || exit
+        bash "$1" || exit
         echo '<Counters total="1" executed="1" passed="1" failed="0" error="0" timeout="0" aborted="0" />' \
             >"$(dirname "$CASPAXOS_INPUTS")/$name.trx"
         END
@@ -186,11 +186,11 @@ public sealed class ResumeTests : IDisposable
         Assert.Equal("2", printed[1]);
     }
 
-    [SkippableFact]
+    [Fact]
     public void A_path_that_a_test_asks_for_is_noted_as_an_input()
     {
         var inputs = Environment.GetEnvironmentVariable("CASPAXOS_INPUTS");
-        Skip.If(inputs is null, "Only ./test.sh notes inputs.");
+        Assert.SkipWhen(inputs is null, "Only ./test.sh notes inputs.");
 
         Checkout.PathOf("sql", "..", "LICENSE");
 

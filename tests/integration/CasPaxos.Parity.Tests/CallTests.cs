@@ -7,7 +7,7 @@ public abstract class CallTests(SharedCluster shared)
 {
     public static TheoryData<Caller> Callers => [.. Enum.GetValues<Caller>()];
 
-    [SkippableTheory]
+    [Theory]
     [MemberData(nameof(Callers))]
     public async Task Large_long_and_deep_arguments_arrive(Caller caller)
     {
@@ -21,7 +21,7 @@ public abstract class CallTests(SharedCluster shared)
         Assert.Equal(100, DepthOf(await desk.EchoAsync(deep)));
     }
 
-    [SkippableTheory]
+    [Theory]
     [MemberData(nameof(Callers))]
     public async Task The_request_context_arrives_and_an_exception_returns(Caller caller)
     {
@@ -34,7 +34,7 @@ public abstract class CallTests(SharedCluster shared)
         Assert.Equal("closed", failure.Message);
     }
 
-    [SkippableTheory]
+    [Theory]
     [MemberData(nameof(Callers))]
     public async Task A_one_way_call_writes_a_state(Caller caller)
     {
@@ -46,7 +46,7 @@ public abstract class CallTests(SharedCluster shared)
         Assert.Equal((true, "posted"), await Eventually.ReachedAsync(note.ReadAsync, read => read.Exists));
     }
 
-    [SkippableTheory]
+    [Theory]
     [MemberData(nameof(Callers))]
     public async Task A_stateless_worker_writes_a_state(Caller caller)
     {
@@ -58,7 +58,7 @@ public abstract class CallTests(SharedCluster shared)
         Assert.Equal((true, "filed"), await grains.GetGrain<INoteGrain>(key).ReadAsync());
     }
 
-    [SkippableTheory]
+    [Theory]
     [MemberData(nameof(Callers))]
     public async Task An_asynchronous_sequence_arrives_in_order(Caller caller)
     {
@@ -68,7 +68,7 @@ public abstract class CallTests(SharedCluster shared)
         Assert.Equal([0, 1], await desk.CountAsync(250).Take(2).ToListAsync());
     }
 
-    [SkippableTheory]
+    [Theory]
     [MemberData(nameof(Callers))]
     public async Task A_cancellation_reaches_the_grain(Caller caller)
     {
@@ -82,7 +82,7 @@ public abstract class CallTests(SharedCluster shared)
         await CancelAsync(desk, desk.WaitWithGrainTokenAsync(ofGrain.Token), ofGrain.Cancel);
     }
 
-    [SkippableTheory]
+    [Theory]
     [MemberData(nameof(Callers))]
     public async Task The_management_grain_lists_all_silos(Caller caller)
     {
@@ -93,7 +93,7 @@ public abstract class CallTests(SharedCluster shared)
         Assert.Equal(cluster.Addresses.Order(), hosts.Keys.Order());
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task The_grain_service_of_every_silo_writes_a_state()
     {
         var cluster = await shared.GetAsync();

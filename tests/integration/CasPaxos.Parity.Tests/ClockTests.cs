@@ -9,7 +9,7 @@ public abstract class ClockTests(SharedCluster shared)
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Day = TimeSpan.FromDays(1);
 
-    [SkippableFact]
+    [Fact]
     public async Task A_reminder_that_is_updated_ticks_repeatedly_and_outlives_the_activation()
     {
         var clock = (await shared.GetAsync()).Client.GetGrain<IClockGrain>(Cluster.NewKey());
@@ -26,7 +26,7 @@ public abstract class ClockTests(SharedCluster shared)
         Assert.Equal(["later"], await clock.RemindersAsync());
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Reminders_with_any_names_are_listed_and_removed()
     {
         var clock = (await shared.GetAsync()).Client.GetGrain<IClockGrain>($"{Cluster.NewKey()}/ä 🍐");
@@ -39,7 +39,7 @@ public abstract class ClockTests(SharedCluster shared)
         Assert.Equal(names[..1], await clock.RemindersAsync());
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_thousand_ranges_of_reminders_are_read_at_once()
     {
         var cluster = await shared.GetAsync();
@@ -54,7 +54,7 @@ public abstract class ClockTests(SharedCluster shared)
         Assert.All(ranges, range => Assert.Contains(range.Reminders, row => row.GrainId == clock.GetGrainId()));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_timer_writes_the_state_at_each_tick()
     {
         var clock = (await shared.GetAsync()).Client.GetGrain<IClockGrain>(Cluster.NewKey());
@@ -66,7 +66,7 @@ public abstract class ClockTests(SharedCluster shared)
         Assert.Equal(["timer", "timer", "timer"], await clock.TicksAsync());
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_class_that_only_some_silos_have_runs_there_with_states_and_reminders(bool inBackOffice)

@@ -14,7 +14,7 @@ public sealed class IdleTests
     /// <summary>Longer than the period of most background jobs.</summary>
     private static readonly TimeSpan Quiet = TimeSpan.FromSeconds(32);
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_healthy_idle_cluster_throws_no_exception(bool inDatabases)

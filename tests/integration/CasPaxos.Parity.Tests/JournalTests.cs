@@ -5,7 +5,7 @@ namespace CasPaxos.Parity.Tests;
 /// <summary>Journaled grains, durable collections and durable jobs.</summary>
 public abstract class JournalTests(SharedCluster shared)
 {
-    [SkippableFact]
+    [Fact]
     public async Task Events_are_first_tentative_then_confirmed_and_a_new_activation_has_them()
     {
         var diary = await DiaryAsync();
@@ -22,7 +22,7 @@ public abstract class JournalTests(SharedCluster shared)
         await Assert.ThrowsAsync<ArgumentException>(() => diary.EventsAsync(0, 251));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_event_whose_transition_throws_is_kept_and_changes_nothing()
     {
         var diary = await DiaryAsync();
@@ -34,7 +34,7 @@ public abstract class JournalTests(SharedCluster shared)
         Assert.Equal(["a", "", "b"], await diary.EventsAsync(0, 3));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task After_a_clear_versions_begin_again()
     {
         var diary = await DiaryAsync();
@@ -48,7 +48,7 @@ public abstract class JournalTests(SharedCluster shared)
         Assert.Equal(["c"], await diary.EventsAsync(0, 1));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Jobs_run_unless_they_are_cancelled_and_a_durable_collection_outlives_its_activation()
     {
         var chores = (await shared.GetAsync()).Client.GetGrain<IChoreGrain>(Cluster.NewKey());

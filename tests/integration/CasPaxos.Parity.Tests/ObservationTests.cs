@@ -2,7 +2,6 @@ using System.Text.RegularExpressions;
 using CasPaxos.Testing;
 using Orleans.Streams;
 using Orleans.Versions.Compatibility;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Parity.Tests;
 
@@ -19,7 +18,7 @@ public sealed partial class ObservationTests(ITestOutputHelper output)
     /// <summary>A busy machine causes warnings and repeated events. A real difference is there in every run.</summary>
     private const int RunsMax = 3;
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Each_difference_that_the_application_can_observe_is_listed_in_the_manual()
     {

@@ -12,7 +12,7 @@ public abstract class ObserverTests(SharedCluster shared)
         from speaker in Enum.GetValues<Speaker>()
         select new object[] { owner, speaker };
 
-    [SkippableTheory]
+    [Theory]
     [MemberData(nameof(Pairs))]
     public async Task An_observer_hears_and_answers_from_every_silo(Caller owner, Speaker speaker)
     {

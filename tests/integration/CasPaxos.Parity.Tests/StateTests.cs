@@ -7,7 +7,7 @@ namespace CasPaxos.Parity.Tests;
 /// <summary>Persistent states, also across the migration of an activation.</summary>
 public abstract class StateTests(SharedCluster shared)
 {
-    [SkippableTheory]
+    [Theory]
     [InlineData(Caller.ExternalClient)]
     [InlineData(Caller.CoHostedClient)]
     public async Task A_state_is_written_cleared_and_written_again(Caller caller)
@@ -28,7 +28,7 @@ public abstract class StateTests(SharedCluster shared)
         Assert.Equal((true, "third"), await StoredAsync(note));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_state_that_was_never_written_can_be_cleared()
     {
         var note = (await shared.GetAsync()).Client.GetGrain<INoteGrain>(Cluster.NewKey());
@@ -39,7 +39,7 @@ public abstract class StateTests(SharedCluster shared)
         Assert.Equal((true, "first"), await StoredAsync(note));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Every_kind_of_key_has_a_state_of_its_own()
     {
         var grains = (await shared.GetAsync()).Client;
@@ -60,7 +60,7 @@ public abstract class StateTests(SharedCluster shared)
             notes.Select((_, number) => (true, (string?)$"{number}")), await Task.WhenAll(notes.Select(StoredAsync)));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_key_of_500_characters_has_a_state()
     {
         var grains = (await shared.GetAsync()).Client;
@@ -71,7 +71,7 @@ public abstract class StateTests(SharedCluster shared)
         Assert.Equal([(true, "a"), (true, "b")], await Task.WhenAll(notes.Select(StoredAsync)));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Two_states_of_one_grain_are_kept_apart()
     {
         var letter = (await shared.GetAsync()).Client.GetGrain<ILetterGrain>(Cluster.NewKey());
@@ -81,7 +81,7 @@ public abstract class StateTests(SharedCluster shared)
         Assert.Equal(("Dear Ada", "London"), await letter.ReadAsync());
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_state_of_three_megabytes_is_stored()
     {
         var note = (await shared.GetAsync()).Client.GetGrain<INoteGrain>(Cluster.NewKey());
@@ -92,7 +92,7 @@ public abstract class StateTests(SharedCluster shared)
         Assert.Equal(text, (await StoredAsync(note)).Text);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_state_grows_to_twenty_megabytes_and_shrinks_again()
     {
@@ -107,7 +107,7 @@ public abstract class StateTests(SharedCluster shared)
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Two_hundred_grains_write_at_once()
     {
         var grains = (await shared.GetAsync()).Client;
@@ -119,7 +119,7 @@ public abstract class StateTests(SharedCluster shared)
         Assert.Equal(keys, stored.Select(note => note.Text));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_write_with_an_old_ETag_is_refused()
     {
         var cluster = await shared.GetAsync();
@@ -139,7 +139,7 @@ public abstract class StateTests(SharedCluster shared)
         Assert.Equal((true, "won"), await grain.ReadAsync());
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_grain_writes_and_registers_a_reminder_when_it_is_deactivated()
     {
         var draft = (await shared.GetAsync()).Client.GetGrain<IDraftGrain>(Cluster.NewKey());
@@ -151,7 +151,7 @@ public abstract class StateTests(SharedCluster shared)
         Assert.Equal(["late"], await draft.RemindersAsync());
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_activation_migrates_over_all_silos_with_its_memory_and_its_state()
     {
         var cluster = await shared.GetAsync();
@@ -169,7 +169,7 @@ public abstract class StateTests(SharedCluster shared)
         Assert.Equal((true, $"on {cluster.Addresses[0]}"), await StoredAsync(traveller));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Callers_on_all_silos_reach_one_activation()
     {
         var cluster = await shared.GetAsync();

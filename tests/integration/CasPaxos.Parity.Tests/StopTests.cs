@@ -3,7 +3,7 @@ namespace CasPaxos.Parity.Tests;
 /// <summary>Every way to stop. Grains write states and register reminders while they are deactivated.</summary>
 public abstract class StopTests
 {
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_single_silo_stops_and_starts_again()
     {
@@ -16,7 +16,7 @@ public abstract class StopTests
         await belongings.AssertAllAsync(0);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Silos_stop_one_after_the_other_down_to_the_last_quorum()
     {
@@ -33,7 +33,7 @@ public abstract class StopTests
         await belongings.AssertAllAsync(0, 1, 2, Cluster.BackOffice);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Processes_get_SIGTERM_first_one_and_then_all()
     {
@@ -50,7 +50,7 @@ public abstract class StopTests
         await belongings.AssertAllAsync(0, 1, 2);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Processes_are_killed_first_one_and_then_all()
     {
@@ -67,7 +67,7 @@ public abstract class StopTests
         await belongings.AssertAfterKillAsync();
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Silos_end_together_when_their_time_to_stop_is_over()
     {
@@ -81,7 +81,7 @@ public abstract class StopTests
         await belongings.AssertAfterKillAsync();
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task All_silos_stop_together_and_start_again()
     {

@@ -11,7 +11,7 @@ public abstract class StreamTests(SharedCluster shared, string provider = Hosts.
 {
     public static TheoryData<Caller> Callers => [.. Enum.GetValues<Caller>()];
 
-    [SkippableTheory]
+    [Theory]
     [MemberData(nameof(Callers))]
     public async Task The_subscription_of_a_grain_outlives_its_activation(Caller producer)
     {
@@ -31,7 +31,7 @@ public abstract class StreamTests(SharedCluster shared, string provider = Hosts.
         Assert.Equal(0, await reader.SubscriptionsAsync());
     }
 
-    [SkippableTheory]
+    [Theory]
     [MemberData(nameof(Callers))]
     public async Task An_event_activates_an_implicit_subscriber(Caller producer)
     {
@@ -44,7 +44,7 @@ public abstract class StreamTests(SharedCluster shared, string provider = Hosts.
         await ReceivesAsync(client.GetGrain<IImplicitReaderGrain>(key), "first", "second");
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(Caller.ExternalClient, Caller.CoHostedClient)]
     [InlineData(Caller.CoHostedClient, Caller.ExternalClient)]
     public async Task A_client_receives_the_events_of_another(Caller producer, Caller consumer)
@@ -67,7 +67,7 @@ public abstract class StreamTests(SharedCluster shared, string provider = Hosts.
         await subscription.UnsubscribeAsync();
     }
 
-    [SkippableTheory]
+    [Theory]
     [MemberData(nameof(Callers))]
     public async Task A_second_subscriber_begins_at_a_token_and_gets_the_context_of_the_producer(Caller caller)
     {
@@ -93,7 +93,7 @@ public abstract class StreamTests(SharedCluster shared, string provider = Hosts.
         await Task.WhenAll(first.UnsubscribeAsync(), second.UnsubscribeAsync());
     }
 
-    [SkippableTheory]
+    [Theory]
     [MemberData(nameof(Callers))]
     public async Task A_broadcast_activates_its_subscriber(Caller producer)
     {

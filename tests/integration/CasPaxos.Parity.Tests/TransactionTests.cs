@@ -7,7 +7,7 @@ namespace CasPaxos.Parity.Tests;
 /// <summary>Transactions over grains on different silos, with their states in the default storage.</summary>
 public abstract class TransactionTests(SharedCluster shared)
 {
-    [SkippableFact]
+    [Fact]
     public async Task A_transfer_changes_both_accounts_or_neither()
     {
         var cluster = await shared.GetAsync();
@@ -20,7 +20,7 @@ public abstract class TransactionTests(SharedCluster shared)
         Assert.Equal((70, 30), (await StoredAsync(from), await StoredAsync(to)));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Concurrent_transfers_are_each_booked_once()
     {
         var cluster = await shared.GetAsync();
@@ -33,7 +33,7 @@ public abstract class TransactionTests(SharedCluster shared)
         Assert.Equal((45, 55), (await StoredAsync(from), await StoredAsync(to)));
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(Caller.ExternalClient)]
     [InlineData(Caller.CoHostedClient)]
     public async Task A_client_runs_a_transaction(Caller caller)

@@ -9,7 +9,7 @@ namespace CasPaxos.Postgres.Tests;
 [Collection(SharedServer.Name)]
 public sealed class AcceptorRuleTests(SharedServer shared)
 {
-    [SkippableFact]
+    [Fact]
     public async Task Prepare_on_an_empty_register_is_promised_and_reports_nothing()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -21,7 +21,7 @@ public sealed class AcceptorRuleTests(SharedServer shared)
         Assert.Equal(Text(row), Text(await acceptor.RowAsync("a")));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Prepare_with_a_ballot_that_was_used_is_refused() // T-A6
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -35,7 +35,7 @@ public sealed class AcceptorRuleTests(SharedServer shared)
         AssertRefused(B(3), afterAccept);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_higher_prepare_is_promised_and_reports_what_is_accepted() // T-A5
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -46,7 +46,7 @@ public sealed class AcceptorRuleTests(SharedServer shared)
         AssertEqual(new AcceptorReply.Promised(B(3), Bytes("v")), reply);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_prepare_below_the_promise_or_below_the_accepted_ballot_is_refused_with_the_winner()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -62,7 +62,7 @@ public sealed class AcceptorRuleTests(SharedServer shared)
         Assert.Equal(before, Text(await acceptor.RowAsync("accepted")));
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(6, true)]
     [InlineData(5, true)]
     [InlineData(4, false)]
@@ -77,7 +77,7 @@ public sealed class AcceptorRuleTests(SharedServer shared)
             holds ? new AcceptorReply.Accepted(B(counter)) : new AcceptorReply.Refused(B(5), Ballot.Zero), reply);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_accept_raises_the_promise_so_that_lower_prepares_and_accepts_conflict() // T-A4
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -90,7 +90,7 @@ public sealed class AcceptorRuleTests(SharedServer shared)
         AssertRefused(B(5), accept);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_accept_without_a_prepare_holds_if_its_ballot_is_higher()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -103,7 +103,7 @@ public sealed class AcceptorRuleTests(SharedServer shared)
         AssertEqual(new AcceptorReply.Accepted(B(2)), onOld);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task The_very_same_accept_again_holds_and_changes_nothing_and_other_bytes_are_refused()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -119,7 +119,7 @@ public sealed class AcceptorRuleTests(SharedServer shared)
         Assert.Equal(before, Text(await acceptor.RowAsync("a")));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_accept_promises_the_next_ballot_and_never_lowers_a_promise()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -133,7 +133,7 @@ public sealed class AcceptorRuleTests(SharedServer shared)
         AssertRefused(B(7), between);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_promise_alone_outlives_the_acceptor_object() // T-A1, on an empty register
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -145,7 +145,7 @@ public sealed class AcceptorRuleTests(SharedServer shared)
         AssertRefused(B(5), reply);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_commit_that_fails_behind_the_rows_gives_no_positive_answer() // T-A2, T-A3
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -169,7 +169,7 @@ public sealed class AcceptorRuleTests(SharedServer shared)
         Assert.Null(await acceptor.RowAsync("b"));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Another_epoch_is_refused_in_every_lane_as_fenced_or_behind_and_changes_nothing()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -197,7 +197,7 @@ public sealed class AcceptorRuleTests(SharedServer shared)
         AssertEqual(new AcceptorReply.Report(B(1), Bytes(Tombstone)), await acceptor.ReadAsync("a", epoch: 3));
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(5_900)]
@@ -222,7 +222,7 @@ public sealed class AcceptorRuleTests(SharedServer shared)
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Replies_are_in_the_order_of_the_batch_and_calls_of_one_key_take_effect_in_order()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -243,7 +243,7 @@ public sealed class AcceptorRuleTests(SharedServer shared)
         Assert.Equal(expected, replies.Select(Text));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_batch_of_two_lanes_or_two_epochs_or_of_nothing_is_a_bug_of_the_caller()
     {
         await using var acceptor = await shared.NewAcceptorAsync();

@@ -20,7 +20,7 @@ public sealed class AttackTests(SharedServer shared) : IAsyncLifetime
     private RegisterClient _client = null!;
     private string _incarnation = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (CasPaxos.Testing.PostgresBinaries.SkipReason is not null)
         {
@@ -34,7 +34,7 @@ public sealed class AttackTests(SharedServer shared) : IAsyncLifetime
         await PutAsync("before");
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_owner is not null)
         {
@@ -43,7 +43,7 @@ public sealed class AttackTests(SharedServer shared) : IAsyncLifetime
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_live_register_cannot_be_erased_by_an_acceptors_login_nor_by_an_erasers()
     {
         Need();
@@ -60,7 +60,7 @@ public sealed class AttackTests(SharedServer shared) : IAsyncLifetime
         await AssertUsableAsync();
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("accept_one({0}, 1, 'k', 9223372036854775807, {1}, 'x', 0, {1})")]
     [InlineData("accept_one({0}, 1, 'k', 64000000000000000, {1}, 'x', 9223372036854775807, {1})")]
     [InlineData("accept_many({0}, 1, '{{k}}', '{{9223372036854775806}}', ARRAY[{1}], '{{x}}')")]
@@ -85,7 +85,7 @@ public sealed class AttackTests(SharedServer shared) : IAsyncLifetime
         await AssertUsableAsync();
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_register_at_the_greatest_ballot_that_is_taken_can_be_changed_by_everybody()
     {
         Need();
@@ -99,7 +99,7 @@ public sealed class AttackTests(SharedServer shared) : IAsyncLifetime
         await AssertUsableAsync();
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_epoch_that_nobody_has_heard_of_fences_nobody()
     {
         Need();
@@ -118,7 +118,7 @@ public sealed class AttackTests(SharedServer shared) : IAsyncLifetime
         await AssertUsableAsync();
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Advisory_locks_stop_no_writer()
     {
         Need();
@@ -131,7 +131,7 @@ public sealed class AttackTests(SharedServer shared) : IAsyncLifetime
     }
 
     private static void Need() =>
-        Skip.If(CasPaxos.Testing.PostgresBinaries.SkipReason is not null, CasPaxos.Testing.PostgresBinaries.SkipReason);
+        Skip.For(CasPaxos.Testing.PostgresBinaries.SkipReason);
 
     private async Task<object?> AttackAsync(string sql)
     {

@@ -16,7 +16,7 @@ public sealed class ConfigurationTests(SharedServer shared)
 {
     private static readonly PostgresAcceptorOptions OneServer = Patient with { AllowSharedServer = true };
 
-    [SkippableFact]
+    [Fact]
     public async Task Nothing_of_an_older_epoch_is_accepted_after_an_adoption_was_answered_a_hundred_times()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -47,7 +47,7 @@ public sealed class ConfigurationTests(SharedServer shared)
         }
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task An_adoption_waits_for_writers_that_have_read_the_epoch(bool alone)
@@ -74,7 +74,7 @@ public sealed class ConfigurationTests(SharedServer shared)
         AssertEqual(new AcceptorReply.Report(B(5), Bytes("w")), await acceptor.ReadAsync("a", epoch: 2));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Of_two_configurations_of_one_epoch_exactly_one_is_adopted_fifty_times()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -103,7 +103,7 @@ public sealed class ConfigurationTests(SharedServer shared)
         }
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("epoch", "1")]
     [InlineData("cluster", "\"11111111-1111-1111-1111-111111111111\"")]
     public async Task The_database_itself_refuses_a_configuration_that_contradicts_its_own(string field, string value)
@@ -121,7 +121,7 @@ public sealed class ConfigurationTests(SharedServer shared)
         Assert.True(acceptor.Configuration.IsSameAs((await acceptor.ConfigureAsync(acceptor.Configuration, default))!));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task The_database_keeps_the_history_of_its_configurations()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -138,7 +138,7 @@ public sealed class ConfigurationTests(SharedServer shared)
         Assert.Equal($"1 1 {by}, 2 2 {by}, 5 5 {by}", await command.ExecuteScalarAsync());
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_login_that_may_not_erase_cannot_change_the_configuration_and_says_so()
     {
         await using var owner = await shared.NewAcceptorAsync();
@@ -154,7 +154,7 @@ public sealed class ConfigurationTests(SharedServer shared)
         Assert.True(owner.Configuration.IsSameAs(known!));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_client_introduces_its_configuration_to_databases_that_are_behind_also_to_a_new_one()
     {
         var (strings, configuration) = await NewClusterAsync(slots: 2);
@@ -175,7 +175,7 @@ public sealed class ConfigurationTests(SharedServer shared)
         }
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(0)]
     [InlineData(1)] // The slot that has left.
     public async Task One_outdated_connection_string_leads_to_the_newest_members(int known)
@@ -198,7 +198,7 @@ public sealed class ConfigurationTests(SharedServer shared)
             cluster.Warnings.Any(warning => warning.Contains("is no member", StringComparison.Ordinal)));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_new_member_does_not_serve_before_others_confirm_it_because_it_may_be_an_early_copy() // T-A12
     {
         var (_, configuration) = await NewClusterAsync(slots: 2);

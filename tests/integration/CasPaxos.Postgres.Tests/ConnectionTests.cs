@@ -28,7 +28,7 @@ public sealed class ConnectionTests(SharedServer shared)
         "plpgsql.variable_conflict = use_variable", "client_min_messages = error", "enable_seqscan = off",
     ];
 
-    [SkippableFact]
+    [Fact]
     public async Task Init_registers_and_listings_work_whatever_a_role_has_as_defaults()
     {
         var database = await shared.NewDatabaseAsync();
@@ -56,10 +56,10 @@ public sealed class ConnectionTests(SharedServer shared)
         Assert.Null((await acceptor.Acceptor.StatusAsync(default)).Problem);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_socket_folder_is_as_good_as_an_address()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var folder = Directory.CreateTempSubdirectory("caspaxos-socket-");
         try
         {
@@ -85,7 +85,7 @@ public sealed class ConnectionTests(SharedServer shared)
         }
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("primary")]
     [InlineData("prefer-standby")]
     public async Task A_choice_among_servers_is_refused_before_anything_is_sent(string attributes)
@@ -100,7 +100,7 @@ public sealed class ConnectionTests(SharedServer shared)
     }
 
     /// <summary>Only this store keeps prepared statements in its sessions, which a pooler would mix up.</summary>
-    [SkippableTheory]
+    [Theory]
     [Trait("Category", "Slow")]
     [InlineData("session", "")]
     [InlineData("session", "ignore_startup_parameters = options,extra_float_digits")]
@@ -117,10 +117,10 @@ public sealed class ConnectionTests(SharedServer shared)
         Assert.Contains("Connect to the server directly", failure.Message, StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_init_without_the_right_to_make_roles_says_who_can_and_goes_on_once_they_are_there()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var server = await PostgresServer.StartAsync(new PostgresServerOptions { InMemory = true });
         var login = await server.CreateLoginAsync("modest", "slot");
         await server.ExecuteAsync("CREATE DATABASE slot OWNER modest");
@@ -133,10 +133,10 @@ public sealed class ConnectionTests(SharedServer shared)
         Assert.Contains("Whoever has CREATEROLE on this server", failure.Message, StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_server_that_does_not_tell_its_identity_is_refused_with_the_grant_that_is_missing()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var server = await PostgresServer.StartAsync(new PostgresServerOptions { InMemory = true });
         var login = await server.CreateLoginAsync("managed", "slot", "CREATEROLE");
         await server.ExecuteAsync("CREATE DATABASE slot OWNER managed");

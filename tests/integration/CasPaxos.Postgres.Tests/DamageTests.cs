@@ -11,7 +11,7 @@ public sealed class DamageTests(SharedServer shared)
 {
     private const int Flips = 40;
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(1)]
     [InlineData(2)]
     public async Task Random_flips_in_one_database_change_no_read_no_listing_and_lose_no_change(int seed)

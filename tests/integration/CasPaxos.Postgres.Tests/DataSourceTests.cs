@@ -17,7 +17,7 @@ public sealed class DataSourceTests(SharedServer shared)
 {
     private static readonly RegisterKey Key = new("key");
 
-    [SkippableFact]
+    [Fact]
     public async Task All_who_ask_one_database_have_one_pool_together_until_the_last_lets_go()
     {
         var database = await NewClusterAsync();
@@ -39,7 +39,7 @@ public sealed class DataSourceTests(SharedServer shared)
         await UntilAsync(database, 0);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_pool_is_shared_only_by_those_who_want_the_same_of_its_connections()
     {
         var database = await NewClusterAsync();
@@ -62,10 +62,10 @@ public sealed class DataSourceTests(SharedServer shared)
         await UntilAsync(database, 3);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_password_that_rotates_is_asked_for_anew_when_connections_are_lost()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var server = await PostgresServer.StartAsync(new PostgresServerOptions { InMemory = true });
         await PostgresCluster.InitializeAsync([server.ConnectionString()]);
         await server.ExecuteAsync("CREATE ROLE rotating LOGIN SUPERUSER PASSWORD 'first'");
@@ -92,7 +92,7 @@ public sealed class DataSourceTests(SharedServer shared)
         Assert.All(slots, slot => Assert.Equal(0, slot));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task What_an_acceptor_relies_on_is_kept_whatever_the_application_sets()
     {
         var database = await NewClusterAsync();
@@ -108,7 +108,7 @@ public sealed class DataSourceTests(SharedServer shared)
         await PutAsync(cluster);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_callback_that_leads_elsewhere_is_refused()
     {
         var database = await NewClusterAsync();
@@ -121,7 +121,7 @@ public sealed class DataSourceTests(SharedServer shared)
         Assert.Contains("ConfigureDataSource", failure.Message, StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_data_source_of_the_application_is_shared_verified_and_left_to_it()
     {
         var database = await NewClusterAsync();

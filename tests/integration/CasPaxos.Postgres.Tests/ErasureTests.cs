@@ -9,7 +9,7 @@ namespace CasPaxos.Postgres.Tests;
 [Collection(SharedServer.Name)]
 public sealed class ErasureTests(SharedServer shared)
 {
-    [SkippableFact]
+    [Fact]
     public async Task An_erased_row_promises_what_it_had_promised() // T-G4
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -26,7 +26,7 @@ public sealed class ErasureTests(SharedServer shared)
         AssertEqual(new AcceptorReply.Accepted(B(12, P2)), promised);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_delayed_accept_of_an_erased_register_is_refused() // T-G1
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -39,7 +39,7 @@ public sealed class ErasureTests(SharedServer shared)
         AssertEqual(new AcceptorReply.Report(Ballot.Zero, default), await acceptor.ReadAsync("a"));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_row_with_another_accepted_ballot_is_kept() // T-G5, T-G6
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -53,7 +53,7 @@ public sealed class ErasureTests(SharedServer shared)
         Assert.Equal(Ballot.Zero, (await acceptor.MarksAsync()).Floor);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_row_that_only_promised_is_erased_by_the_zero_ballot_and_its_promise_stays()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -66,7 +66,7 @@ public sealed class ErasureTests(SharedServer shared)
         AssertRefused(B(7), await acceptor.PrepareAsync("never seen", B(6)));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_floor_never_sinks_and_does_not_bind_rows_that_are_there()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -82,7 +82,7 @@ public sealed class ErasureTests(SharedServer shared)
         AssertEqual(new AcceptorReply.Accepted(B(4)), live);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task An_erase_waits_for_writers_that_have_read_the_floor(bool alone)
@@ -106,7 +106,7 @@ public sealed class ErasureTests(SharedServer shared)
         Assert.Equal(B(10), (await acceptor.MarksAsync()).Floor);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_writer_waits_for_an_erase_under_way_and_then_sees_the_floor_that_it_raised()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -129,7 +129,7 @@ public sealed class ErasureTests(SharedServer shared)
         AssertRefused(B(10), await accept);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Writers_and_an_eraser_at_once_never_get_below_a_floor()
     {
         await using var acceptor = await shared.NewAcceptorAsync();

@@ -12,7 +12,7 @@ public sealed class FailureTests(SharedServer shared)
 {
     // The calls of such a batch are sent one by one. So "had no effect" would be wrong for the calls before the
     // failure.
-    [SkippableFact]
+    [Fact]
     public async Task A_failure_in_a_batch_with_a_malformed_call_says_nothing_of_the_calls_before_it()
     {
         await using var acceptor = await CreateAsync(

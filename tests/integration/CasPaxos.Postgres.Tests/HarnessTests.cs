@@ -8,10 +8,10 @@ namespace CasPaxos.Postgres.Tests;
 [Trait("Category", "Slow")]
 public sealed class HarnessTests
 {
-    [SkippableFact]
+    [Fact]
     public async Task A_cluster_starts_serves_and_leaves_no_folder_behind()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         string[] folders;
 
         await using (var cluster = await PostgresTestCluster.StartAsync(server: new() { InMemory = true }))
@@ -28,13 +28,13 @@ public sealed class HarnessTests
         Assert.All(folders, folder => Assert.False(Directory.Exists(Path.GetDirectoryName(folder))));
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("stopped")]
     [InlineData("killed")]
     [InlineData("paused")]
     public async Task A_server_that_is_down_leaves_no_folder_behind_either(string state)
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var server = await PostgresServer.StartAsync(new PostgresServerOptions { InMemory = true });
         await (state switch
         {

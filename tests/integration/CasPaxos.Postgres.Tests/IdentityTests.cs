@@ -14,7 +14,7 @@ namespace CasPaxos.Postgres.Tests;
 [Collection(SharedServer.Name)]
 public sealed class IdentityTests(SharedServer shared)
 {
-    [SkippableTheory]
+    [Theory]
     [InlineData("DROP SCHEMA caspaxos CASCADE")]
     [InlineData("TRUNCATE caspaxos.identity")]
     [InlineData("DELETE FROM caspaxos.identity")]
@@ -40,7 +40,7 @@ public sealed class IdentityTests(SharedServer shared)
         }
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("TRUNCATE caspaxos.register")]
     [InlineData("DELETE FROM caspaxos.register")]
     public async Task Rows_alone_cannot_be_emptied_by_accident(string damage)
@@ -54,7 +54,7 @@ public sealed class IdentityTests(SharedServer shared)
         AssertEqual(new AcceptorReply.Report(B(5), Bytes("v")), await acceptor.ReadAsync("a"));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_database_restored_with_pg_restore_into_another_server_refuses_and_names_the_server()
     {
         await using var original = await shared.NewAcceptorAsync();
@@ -67,7 +67,7 @@ public sealed class IdentityTests(SharedServer shared)
         Assert.Contains("system_identifier", failure.Message, StringComparison.Ordinal);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("prepare")]
     [InlineData("accept")]
     [InlineData("read")]
@@ -90,7 +90,7 @@ public sealed class IdentityTests(SharedServer shared)
         Assert.Contains("table oid", later.Message, StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_database_restored_beside_itself_refuses()
     {
         await using var original = await shared.NewAcceptorAsync();
@@ -102,11 +102,11 @@ public sealed class IdentityTests(SharedServer shared)
         Assert.Contains("database oid", failure.Message, StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_replica_refuses_and_refuses_still_when_it_is_promoted()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var original = await PostgresServer.StartAsync(new PostgresServerOptions { InMemory = true });
         await using var acceptor = await TestAcceptor.CreateAsync(original.ConnectionString());
         await acceptor.AcceptAsync("a", B(5), "v");
@@ -122,7 +122,7 @@ public sealed class IdentityTests(SharedServer shared)
         Assert.Contains("timeline", promoted.Message, StringComparison.Ordinal);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("incarnation = gen_random_uuid()")]
     [InlineData("complete = false")]
     [InlineData("identity_oid = 1")]

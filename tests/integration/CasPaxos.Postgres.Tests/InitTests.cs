@@ -14,7 +14,7 @@ public sealed class InitTests(SharedServer shared)
         TestAcceptor.Patient with { AllowSharedServer = true };
 
 
-    [SkippableFact]
+    [Fact]
     public async Task A_new_cluster_has_what_was_asked_for_and_every_database_reveals_it()
     {
         var databases = await NewDatabasesAsync(4);
@@ -31,7 +31,7 @@ public sealed class InitTests(SharedServer shared)
         Assert.All(await cluster.StatusAsync(), status => Assert.True(status.Serves, status.Problem));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Quorums_that_need_not_intersect_are_refused_before_anything_is_touched()
     {
         var databases = await NewDatabasesAsync(3);
@@ -42,7 +42,7 @@ public sealed class InitTests(SharedServer shared)
         await PostgresCluster.InitializeAsync(databases, OneServer);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_init_refuses_a_database_that_has_an_acceptor_and_names_its_slot()
     {
         var databases = await NewDatabasesAsync(3);
@@ -55,7 +55,7 @@ public sealed class InitTests(SharedServer shared)
         Assert.Contains("already", failure.Message, StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task One_server_for_two_slots_is_refused_and_for_development_reported() // T-O5
     {
         var databases = await NewDatabasesAsync(2);
@@ -73,7 +73,7 @@ public sealed class InitTests(SharedServer shared)
         Assert.Contains("Replicas 0 and 1", Assert.Single(cluster.Warnings), StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task One_database_for_two_slots_is_refused_even_in_development()
     {
         var database = await shared.NewDatabaseAsync();
@@ -84,7 +84,7 @@ public sealed class InitTests(SharedServer shared)
         Assert.Contains("are the same database", failure.Message, StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_interrupted_init_serves_nothing_and_is_finished_by_one_that_resumes()
     {
         var databases = await NewDatabasesAsync(3);
@@ -106,7 +106,7 @@ public sealed class InitTests(SharedServer shared)
         Assert.All(await cluster.StatusAsync(), status => Assert.True(status.Serves, status.Problem));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Scripts_that_were_applied_by_hand_are_used_if_the_tables_are_empty()
     {
         var databases = await NewDatabasesAsync(2);
@@ -135,7 +135,7 @@ public sealed class InitTests(SharedServer shared)
         Assert.Contains("not empty", refusal.Message, StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_wiped_slot_of_a_complete_cluster_is_never_filled_by_a_resuming_init() // T-M4
     {
         var databases = await NewDatabasesAsync(3);
@@ -146,7 +146,7 @@ public sealed class InitTests(SharedServer shared)
             () => PostgresCluster.InitializeAsync(databases, OneServer with { Resume = true }));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Of_many_inits_at_once_at_most_one_makes_a_cluster() // T-M5
     {
         var databases = await NewDatabasesAsync(3);
@@ -161,7 +161,7 @@ public sealed class InitTests(SharedServer shared)
             Assert.IsType<PostgresClusterException>(init.Exception!.InnerException));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Connection_strings_in_any_order_open_the_same_cluster()
     {
         var databases = await NewDatabasesAsync(3);
@@ -176,7 +176,7 @@ public sealed class InitTests(SharedServer shared)
         Assert.All(await cluster.StatusAsync(), status => Assert.True(status.Serves, status.Problem));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Slots_without_a_connection_string_are_found_by_their_addresses()
     {
         var databases = await NewDatabasesAsync(3);
@@ -188,7 +188,7 @@ public sealed class InitTests(SharedServer shared)
         Assert.All(await cluster.StatusAsync(), status => Assert.True(status.Serves, status.Problem));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_minority_of_another_cluster_does_not_keep_the_rest_from_starting_and_is_not_asked()
     {
         var databases = await NewDatabasesAsync(3);
@@ -203,7 +203,7 @@ public sealed class InitTests(SharedServer shared)
         Assert.Equal([true, true, false], status.Select(slot => slot.Serves));
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("Host=a,b;Database=x")]
     [InlineData("Database=x")]
     [InlineData("Host=a;Nonsense=1;Password=hunter2")]

@@ -14,10 +14,10 @@ public sealed class OrderTests(SharedServer shared)
         SELECT CASE WHEN ($1, $2) < ($3, $4) THEN -1 WHEN ($1, $2) = ($3, $4) THEN 0 ELSE 1 END
         """;
 
-    [SkippableFact]
+    [Fact]
     public async Task The_order_of_ballots_in_SQL_is_the_protocols()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var source = NpgsqlDataSource.Create(shared.Server.ConnectionString());
         await using var connection = await source.OpenConnectionAsync();
         var property = Prop.ForAll(
@@ -27,7 +27,7 @@ public sealed class OrderTests(SharedServer shared)
         Check.One(Config.QuickThrowOnFailure.WithMaxTest(3000), property);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task The_order_of_keys_in_SQL_is_the_protocols_also_above_U_FFFF()
     {
         await using var acceptor = await shared.NewAcceptorAsync();

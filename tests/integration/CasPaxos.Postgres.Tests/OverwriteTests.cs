@@ -10,7 +10,7 @@ namespace CasPaxos.Postgres.Tests;
 [Trait("Category", "Slow")]
 public sealed class OverwriteTests
 {
-    [SkippableTheory]
+    [Theory]
     [InlineData(100)]
     [InlineData(2_000)]
     [InlineData(3_000)]
@@ -18,7 +18,7 @@ public sealed class OverwriteTests
     [InlineData(50_000)]
     public async Task An_overwrite_stays_on_its_page_and_touches_no_index(int bytes)
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var server = await PostgresServer.StartAsync(new PostgresServerOptions { InMemory = true });
         await using var acceptor = await TestAcceptor.CreateAsync(await server.CreateDatabaseAsync("overwritten"));
 
@@ -30,10 +30,10 @@ public sealed class OverwriteTests
         Assert.InRange(hot, all * 9 / 10, all); // A full page is cleaned up by an update that is not "hot".
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task The_remains_of_large_values_are_cleaned_up_in_time()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var server = await PostgresServer.StartAsync(new PostgresServerOptions
         {
             InMemory = true,

@@ -11,7 +11,7 @@ public sealed class PlanTests(SharedServer shared)
 
     private static readonly string Proposer = $"'{P1.Value}'::uuid";
 
-    [SkippableTheory]
+    [Theory]
     [Trait("Category", "Slow")]
     [InlineData("write", "above the floor")]
     [InlineData("write", "below the floor")]
@@ -47,7 +47,7 @@ public sealed class PlanTests(SharedServer shared)
         Assert.InRange(await CountReadsAsync(session) - before, 1, 20);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_accept_or_a_read_alone_of_a_row_that_is_there_takes_the_short_way()
     {
         await using var acceptor = await shared.NewAcceptorAsync();

@@ -18,7 +18,7 @@ internal sealed class Pooler(Process process, string folder, string connectionSt
     /// <param name="settings">Further lines of its settings.</param>
     public static async Task<Pooler> StartAsync(string database, params string[] settings)
     {
-        Skip.IfNot(File.Exists(Program), "pgbouncer is not installed.");
+        Assert.SkipUnless(File.Exists(Program), "pgbouncer is not installed.");
         var folder = Directory.CreateTempSubdirectory("caspaxos-pooler-").FullName;
         var port = FreePorts.Next();
         var way = new NpgsqlConnectionStringBuilder(database);

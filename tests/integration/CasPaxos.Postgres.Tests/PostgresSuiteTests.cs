@@ -9,9 +9,9 @@ public sealed class PostgresSuiteTests(SharedServer shared) : AcceptorSuite, IAs
 {
     private readonly List<IAsyncDisposable> _opened = [];
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (var opened in _opened)
         {

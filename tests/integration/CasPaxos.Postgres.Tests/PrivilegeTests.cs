@@ -13,7 +13,7 @@ namespace CasPaxos.Postgres.Tests;
 [Collection(SharedServer.Name)]
 public sealed class PrivilegeTests(SharedServer shared)
 {
-    [SkippableFact]
+    [Fact]
     public async Task A_member_of_both_roles_can_do_all_that_an_acceptor_is_asked()
     {
         await using var owner = await shared.NewAcceptorAsync();
@@ -42,7 +42,7 @@ public sealed class PrivilegeTests(SharedServer shared)
         Assert.Equal((1L, B(1), 6L), (status.Epoch!.Value, status.Floor!.Value, status.VersionFloor!.Value));
     }
 
-    [SkippableTheory]
+    [Theory]
     [Trait("Category", "Slow")]
     [InlineData("SELECT * FROM caspaxos.register")]
     [InlineData("UPDATE caspaxos.register SET promised_counter = 0")]
@@ -69,7 +69,7 @@ public sealed class PrivilegeTests(SharedServer shared)
         Assert.Equal(PostgresErrorCodes.InsufficientPrivilege, refusal.SqlState);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_sweep_without_the_erasers_role_says_what_is_missing_and_the_slot_stays_well()
     {
         await using var owner = await shared.NewAcceptorAsync();
@@ -96,7 +96,7 @@ public sealed class PrivilegeTests(SharedServer shared)
         Assert.IsType<Outcome.Applied>(await client.ExecuteAsync(
             new RegisterKey(key), new Operation(new OperationId(Guid.NewGuid()), change), TimeSpan.FromMinutes(1)));
 
-    [SkippableFact]
+    [Fact]
     public async Task Who_is_no_member_cannot_read_a_register()
     {
         await using var owner = await shared.NewAcceptorAsync();
@@ -110,7 +110,7 @@ public sealed class PrivilegeTests(SharedServer shared)
         Assert.Contains("permission denied for schema", failure.Message, StringComparison.Ordinal);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("BEGIN ISOLATION LEVEL REPEATABLE READ", "transaction_isolation")]
     [InlineData("BEGIN ISOLATION LEVEL SERIALIZABLE", "transaction_isolation")]
     [InlineData("BEGIN; SET LOCAL synchronous_commit = off", "synchronous_commit")]

@@ -18,7 +18,7 @@ public sealed class PutBackTests : IAsyncLifetime
 
     private IReadOnlyList<PostgresServer> Servers => _cluster!.Servers;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (PostgresBinaries.SkipReason is null)
         {
@@ -27,9 +27,9 @@ public sealed class PutBackTests : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync() => await (_cluster?.DisposeAsync() ?? ValueTask.CompletedTask);
+    public async ValueTask DisposeAsync() => await (_cluster?.DisposeAsync() ?? ValueTask.CompletedTask);
 
-    [SkippableFact]
+    [Fact]
     public async Task A_statement_that_reaches_another_server_than_the_admitted_one_is_refused()
     {
         SkipWithoutPostgres();
@@ -60,7 +60,7 @@ public sealed class PutBackTests : IAsyncLifetime
         await Servers[0].ExecuteAsync($"SELECT * FROM caspaxos.{statements[0]}");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_connection_that_finds_itself_at_another_server_has_no_effect_and_is_made_anew()
     {
         SkipWithoutPostgres();
@@ -74,7 +74,7 @@ public sealed class PutBackTests : IAsyncLifetime
         AssertEqual(new AcceptorReply.Report(B(1), Bytes("v")), await AskAsync(0, ReadCall("a")));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_process_that_ends_at_once_leaves_its_mark()
     {
         SkipWithoutPostgres();
@@ -90,7 +90,7 @@ public sealed class PutBackTests : IAsyncLifetime
     }
 
     private static void SkipWithoutPostgres() =>
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
 
     private async Task AcceptAsync(Ballot ballot, string value, params int[] slots)
     {

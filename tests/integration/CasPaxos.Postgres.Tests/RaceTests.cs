@@ -7,7 +7,7 @@ namespace CasPaxos.Postgres.Tests;
 [Collection(SharedServer.Name)]
 public sealed class RaceTests(SharedServer shared)
 {
-    [SkippableFact]
+    [Fact]
     public async Task Of_two_first_writers_with_one_ballot_exactly_one_wins_a_hundred_times() // T-O2, T-O1
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -24,7 +24,7 @@ public sealed class RaceTests(SharedServer shared)
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Of_two_first_prepares_with_one_ballot_exactly_one_is_promised_a_hundred_times()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -37,7 +37,7 @@ public sealed class RaceTests(SharedServer shared)
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Racing_writers_of_rising_ballots_leave_the_highest_that_was_accepted()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -57,7 +57,7 @@ public sealed class RaceTests(SharedServer shared)
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Batches_in_opposite_orders_never_deadlock_and_every_batch_takes_effect_whole()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -88,7 +88,7 @@ public sealed class RaceTests(SharedServer shared)
         Assert.DoesNotContain("deadlock detected", shared.Server.ReadLog(), StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Erasers_and_writers_at_once_never_deadlock()
     {
         await using var acceptor = await shared.NewAcceptorAsync();

@@ -26,7 +26,7 @@ public sealed class RuleEquivalenceTests(SharedServer shared)
         "", "x", "y", new string('z', 9000), Tombstone, "\u0001\u0006", "\u0001\u0001v",
     ];
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

@@ -9,7 +9,7 @@ namespace CasPaxos.Postgres.Tests;
 [Collection(SharedServer.Name)]
 public sealed class ScanTests(SharedServer shared)
 {
-    [SkippableFact]
+    [Fact]
     public async Task A_scan_pages_through_a_prefix_in_key_order_and_says_when_it_is_complete()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -28,7 +28,7 @@ public sealed class ScanTests(SharedServer shared)
         Assert.All(first.Rows, row => Assert.Equal(B(2), row.AcceptedBallot));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_scan_shows_heads_only_and_promises_as_empty_rows()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -44,7 +44,7 @@ public sealed class ScanTests(SharedServer shared)
         Assert.Equal([B(1), B(2), B(9)], rows.Select(row => row.Promised));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_scan_with_values_ends_with_the_bytes_of_a_page_and_with_the_last_key_asked_for()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -70,7 +70,7 @@ public sealed class ScanTests(SharedServer shared)
         Assert.True(through.Complete);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Every_page_has_the_floors_also_an_empty_one()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -90,7 +90,7 @@ public sealed class ScanTests(SharedServer shared)
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Invalid_keys_do_not_hide_the_registers_after_them()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -108,7 +108,7 @@ public sealed class ScanTests(SharedServer shared)
         Assert.True(page.Complete);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Scans_wait_for_each_other_and_writes_for_none_of_them()
     {
         await using var acceptor = await TestAcceptor.CreateAsync(
@@ -143,7 +143,7 @@ public sealed class ScanTests(SharedServer shared)
         Assert.All(await Task.WhenAll(scans), page => Assert.Single(page.Rows));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_scan_of_an_older_epoch_is_not_answered()
     {
         await using var acceptor = await shared.NewAcceptorAsync();

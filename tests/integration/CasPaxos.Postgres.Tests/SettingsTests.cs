@@ -10,12 +10,12 @@ namespace CasPaxos.Postgres.Tests;
 [Trait("Category", "Slow")]
 public sealed class SettingsTests
 {
-    [SkippableTheory]
+    [Theory]
     [InlineData("fsync")]
     [InlineData("full_page_writes")]
     public async Task A_server_that_does_not_flush_is_refused_by_init_and_by_acceptors(string setting)
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var server = await PostgresServer.StartAsync(new PostgresServerOptions { InMemory = true });
         await using var acceptor = await TestAcceptor.CreateAsync(server.ConnectionString());
         await acceptor.AcceptAsync("a", B(1), "v");
@@ -38,10 +38,10 @@ public sealed class SettingsTests
         Assert.False(ask.MayHaveTakenEffect);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Servers_and_users_with_unsafe_defaults_are_used_safely()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var server = await PostgresServer.StartAsync(new PostgresServerOptions
         {
             InMemory = true,

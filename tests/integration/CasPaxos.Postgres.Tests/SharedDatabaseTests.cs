@@ -17,7 +17,7 @@ public sealed class SharedDatabaseTests(SharedServer shared)
           FROM pg_settings WHERE source <> 'default'
         """;
 
-    [SkippableFact]
+    [Fact]
     public async Task An_init_changes_no_right_of_the_database()
     {
         const string Rights = "SELECT coalesce(datacl::text, '') FROM pg_database WHERE datname = current_database()";
@@ -31,7 +31,7 @@ public sealed class SharedDatabaseTests(SharedServer shared)
         Assert.Equal(before, await ExecuteAsync(database, Rights));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_database_that_is_closed_to_the_public_opens_only_to_our_roles()
     {
         var database = await shared.NewDatabaseAsync();
@@ -45,7 +45,7 @@ public sealed class SharedDatabaseTests(SharedServer shared)
         await Assert.ThrowsAsync<PostgresException>(() => ExecuteAsync(stranger, "SELECT 1"));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task After_the_scripts_the_login_of_a_silo_can_initialise_and_that_of_a_client_cannot()
     {
         var database = await shared.NewDatabaseAsync();
@@ -65,7 +65,7 @@ public sealed class SharedDatabaseTests(SharedServer shared)
         Assert.Contains("not empty", second.MessageText, StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task The_owner_can_initialise_after_the_scripts_of_an_earlier_release()
     {
         var database = await shared.NewDatabaseAsync();
@@ -78,7 +78,7 @@ public sealed class SharedDatabaseTests(SharedServer shared)
     }
 
     /// <summary>Only this store refuses poolers. The other one works behind them, which its ProxySuite tests.</summary>
-    [SkippableTheory]
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_pooler_that_was_refused_keeps_nothing_of_ours_in_its_sessions(bool byDataSource)
@@ -101,14 +101,14 @@ public sealed class SharedDatabaseTests(SharedServer shared)
         Assert.Contains("PgBouncer", refusal.Message, StringComparison.Ordinal);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_snapshot_outlasts_the_transaction_timeout_of_the_database(bool byDataSource)
     {
         await using var owner = await shared.NewAcceptorAsync();
         var database = owner.ConnectionString;
-        Skip.If(
+        Assert.SkipWhen(
             await ExecuteAsync(database, "SELECT current_setting('transaction_timeout', true)") is DBNull,
             "This PostgreSQL has no transaction_timeout, which came with version 17.");
         await owner.AcceptAsync("a", B(1), "v");
@@ -127,12 +127,12 @@ public sealed class SharedDatabaseTests(SharedServer shared)
         Assert.Single((await snapshots.ReadAsync(snapshot, after: null, limit: 10, default)).Rows);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("fsync", true)]
     [InlineData("full_page_writes", false)]
     public async Task A_running_replica_stops_after_a_reload_with_an_unsafe_setting(string setting, bool isChecked)
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var server = await PostgresServer.StartAsync(new PostgresServerOptions { InMemory = true });
         await using var acceptor = await CreateAsync(server.ConnectionString());
         Assert.Null((await acceptor.Acceptor.StatusAsync(default)).Problem);

@@ -13,7 +13,7 @@ public sealed class SharedServer : IAsyncLifetime
 
     public PostgresServer Server => _server ?? throw new InvalidOperationException("Call Skip first.");
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (PostgresBinaries.SkipReason is null)
         {
@@ -21,7 +21,7 @@ public sealed class SharedServer : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_server is not null)
         {
@@ -32,7 +32,7 @@ public sealed class SharedServer : IAsyncLifetime
     /// <summary>Makes an empty database.</summary>
     public async Task<string> NewDatabaseAsync()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         return await Server.CreateDatabaseAsync($"test_{Interlocked.Increment(ref _databases)}");
     }
 

@@ -11,7 +11,7 @@ namespace CasPaxos.Postgres.Tests;
 [Trait("Category", "Slow")]
 public sealed class VersionFloorTests(SharedServer shared)
 {
-    [SkippableFact]
+    [Fact]
     public async Task An_erased_tombstone_leaves_its_version_and_every_absent_register_reports_it()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -33,7 +33,7 @@ public sealed class VersionFloorTests(SharedServer shared)
         AssertEqual(new AcceptorReply.Promised(Ballot.Zero, default, 7), promises[2]);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_row_that_holds_only_a_promise_does_not_hide_the_floor()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -54,7 +54,7 @@ public sealed class VersionFloorTests(SharedServer shared)
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_row_that_has_accepted_reports_no_floor()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -68,7 +68,7 @@ public sealed class VersionFloorTests(SharedServer shared)
             new AcceptorReply.Promised(B(11), Bytes("new")), await acceptor.PrepareAsync("a", B(12)));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_version_floor_never_falls()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -83,7 +83,7 @@ public sealed class VersionFloorTests(SharedServer shared)
         Assert.Equal(9, (await acceptor.MarksAsync()).VersionFloor);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_floor_rises_although_the_ballot_floor_is_high_already()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -96,7 +96,7 @@ public sealed class VersionFloorTests(SharedServer shared)
         Assert.Equal((1L, B(100), 5L), await acceptor.MarksAsync());
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Erasing_a_row_that_holds_only_a_promise_never_raises_the_version_floor()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -108,7 +108,7 @@ public sealed class VersionFloorTests(SharedServer shared)
         Assert.Equal((1L, B(5), 0L), await acceptor.MarksAsync());
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_erase_that_forgets_no_row_leaves_the_version_floor()
     {
         await using var acceptor = await shared.NewAcceptorAsync();
@@ -119,7 +119,7 @@ public sealed class VersionFloorTests(SharedServer shared)
         Assert.Equal((1L, Ballot.Zero, 0L), await acceptor.MarksAsync());
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(-1)]
     [InlineData(RegisterRecord.VersionMax)]
     [InlineData(long.MaxValue)]
@@ -136,7 +136,7 @@ public sealed class VersionFloorTests(SharedServer shared)
         Assert.Equal((1L, B(1), 1L), await acceptor.MarksAsync());
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(1)]
     [InlineData(2)]
     public async Task Readers_beside_an_eraser_see_the_tombstone_or_its_version(int keys)
@@ -168,7 +168,7 @@ public sealed class VersionFloorTests(SharedServer shared)
         await Task.WhenAll(readers);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_database_of_another_format_is_refused_in_words()
     {
         await using var acceptor = await shared.NewAcceptorAsync();

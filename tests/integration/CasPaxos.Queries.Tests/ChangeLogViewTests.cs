@@ -8,12 +8,12 @@ namespace CasPaxos.Queries.Tests;
 [Trait("Category", "Slow")]
 public sealed class ChangeLogViewTests
 {
-    [SkippableTheory]
+    [Theory]
     [InlineData(DatabaseProduct.Postgres)]
     [InlineData(DatabaseProduct.MariaDb)]
     public async Task A_view_names_the_command_once_and_misses_no_write(DatabaseProduct product)
     {
-        Skip.If(DatabaseAdmin.SkipReasonOf(product) is not null, DatabaseAdmin.SkipReasonOf(product));
+        Skip.For(DatabaseAdmin.SkipReasonOf(product));
         await using var shop = new DatabaseShop();
         await shop.CreateAsync(product);
         await shop.DeployAsync(hasView: true);

@@ -12,9 +12,9 @@ public sealed class ComputedColumnTests : IAsyncLifetime
 
     private ShopCluster Shop { get; } = new(members: 1);
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync() => await Shop.DisposeAsync();
+    public async ValueTask DisposeAsync() => await Shop.DisposeAsync();
 
     [Theory]
     [InlineData(false)]

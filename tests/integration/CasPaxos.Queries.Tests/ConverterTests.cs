@@ -85,13 +85,13 @@ public sealed class ConverterTests(ConverterTests.Views views) : IClassFixture<C
     {
         public ShopCluster Shop { get; } = new(members: 1) { Build = static silo => AnswerProgram.AddViews(silo) };
 
-        public async Task InitializeAsync()
+        public async ValueTask InitializeAsync()
         {
             await Shop.CreateAsync();
             await new SampleJudge(Shop.Get<IGrainFactory>()).WriteAsync(seed: 0);
             await Shop.Get<IGrainView<MessageDb>>().CatchUpAsync(ShopFixture.Limit);
         }
 
-        public async Task DisposeAsync() => await Shop.DisposeAsync();
+        public async ValueTask DisposeAsync() => await Shop.DisposeAsync();
     }
 }

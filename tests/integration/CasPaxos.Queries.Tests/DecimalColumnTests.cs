@@ -12,9 +12,9 @@ public sealed class DecimalColumnTests : IAsyncLifetime
 
     private ShopCluster Shop { get; } = new(members: 1);
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync() => await Shop.DisposeAsync();
+    public async ValueTask DisposeAsync() => await Shop.DisposeAsync();
 
     [Fact]
     public async Task A_declared_type_keeps_all_digits_also_in_a_file_that_has_held_doubles()

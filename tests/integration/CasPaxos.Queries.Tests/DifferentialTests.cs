@@ -19,10 +19,10 @@ public sealed class DifferentialTests(ShopFixture servers, SampleFixture fixture
     [Trait("Category", "Slow")]
     public Task A_view_answers_many_random_queries() => CompareViewAsync(first: 5, seeds: 20, queries: 150);
 
-    [SkippableFact]
+    [Fact]
     public async Task A_projection_has_each_row_or_names_its_key_and_forgets_beside_failed_keys()
     {
-        Skip.If(fixture.Database is null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await RequireProjectionAsync();
 
         await fixture.Judge.WriteAsync(seed: 100);
@@ -34,14 +34,14 @@ public sealed class DifferentialTests(ShopFixture servers, SampleFixture fixture
             "SELECT max(failure) FROM caspaxos_keys", "samples"));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_truncated_projection_is_built_again_when_its_row_of_progress_is_deleted()
     {
-        Skip.If(fixture.Database is null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await RequireProjectionAsync();
 
         await servers.Postgres.ExecuteAsync("TRUNCATE \"Samples\" CASCADE", "samples");
-        Assert.NotEmpty(await fixture.Judge.CompareProjectionAsync(fixture.Database));
+        Assert.NotEmpty(await fixture.Judge.CompareProjectionAsync(fixture.Database!));
         await servers.Postgres.ExecuteAsync("DELETE FROM caspaxos_followers WHERE name = 'samples'", "samples");
 
         await RequireProjectionAsync();

@@ -1,6 +1,5 @@
 using CasPaxos.Queries.Tests.Simulated;
 using CasPaxos.Simulation;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Queries.Tests;
 

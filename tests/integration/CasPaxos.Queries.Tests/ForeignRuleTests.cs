@@ -15,11 +15,11 @@ public sealed class ForeignRuleTests(ShopFixture fixture) : IAsyncLifetime
 
     private string Errors => string.Concat(Shop.Get<JobRunner>().Describe().Select(static job => job.LastError));
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync() => await Shop.DisposeAsync();
+    public async ValueTask DisposeAsync() => await Shop.DisposeAsync();
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("invoices", "CASCADE")]
     [InlineData("lines", "SET NULL")]
     public async Task A_key_that_would_change_the_users_rows_pauses_the_projection(string table, string action)
@@ -50,7 +50,7 @@ public sealed class ForeignRuleTests(ShopFixture fixture) : IAsyncLifetime
         Task<bool> HasTotalAsync(long total) => db.Set<Invoice>().AnyAsync(one => one.Total == total);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_row_that_a_policy_or_a_function_refuses_stops_no_other()
     {
         var database = await ShopCluster.CreateDatabaseAsync(fixture.Postgres, "policies");

@@ -10,9 +10,9 @@ public sealed class ImmutableListTests : IAsyncLifetime
 {
     private ShopCluster Shop { get; } = new(members: 1);
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync() => await Shop.DisposeAsync();
+    public async ValueTask DisposeAsync() => await Shop.DisposeAsync();
 
     [Fact]
     public async Task A_view_stores_searches_and_returns_them()

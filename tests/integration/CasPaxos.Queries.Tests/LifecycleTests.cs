@@ -14,9 +14,9 @@ public sealed class LifecycleTests(ShopFixture fixture) : IAsyncLifetime
 {
     private ShopCluster Shop { get; } = new(members: 1);
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync() => await Shop.DisposeAsync();
+    public async ValueTask DisposeAsync() => await Shop.DisposeAsync();
 
     [Fact]
     public async Task A_view_keeps_its_file_through_a_restart_and_rebuilds_it_after_damage_or_for_a_new_version()
@@ -50,7 +50,7 @@ public sealed class LifecycleTests(ShopFixture fixture) : IAsyncLifetime
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_projection_is_not_written_by_a_lower_version_nor_by_another_cluster()
     {
         var database = await ShopCluster.CreateDatabaseAsync(fixture.Postgres, "versions");
@@ -77,7 +77,7 @@ public sealed class LifecycleTests(ShopFixture fixture) : IAsyncLifetime
         await ShopFixture.RequireAsync(staging, database, one => one.Orders, new OrderRow("2", "Rome", 3, 3));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_table_that_is_mapped_again_loses_the_grains_that_were_deleted_meanwhile()
     {
         var database = await ShopCluster.CreateDatabaseAsync(fixture.Postgres, "orphans");

@@ -27,11 +27,11 @@ public sealed class MirrorMutantTests(ShopFixture fixture)
 
     public static TheoryData<string> Mutants => [.. All.Select(static one => one.Mutant.Name)];
 
-    [SkippableFact]
+    [Fact]
     public async Task The_seeds_have_no_violation() =>
         Assert.Empty(await RunAsync(typeof(MirrorRun), seeds: 5 * MirrorRun.Mishaps));
 
-    [SkippableTheory]
+    [Theory]
     [MemberData(nameof(Mutants))]
     public async Task A_mutant_is_caught(string name)
     {

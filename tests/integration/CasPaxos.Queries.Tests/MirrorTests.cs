@@ -29,7 +29,7 @@ public sealed class MirrorTests(ShopFixture fixture) : IDisposable
 
     public void Dispose() => _database?.Dispose();
 
-    [SkippableFact]
+    [Fact]
     public async Task States_that_cannot_return_are_named_and_keep_the_mirror_open()
     {
         await using var mirror = await StartAsync("ada");
@@ -58,7 +58,7 @@ public sealed class MirrorTests(ShopFixture fixture) : IDisposable
         Assert.Equal("binary first second", await ReadAsync());
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_row_that_another_writer_has_changed_stops_the_mirror_and_stays()
     {
         await using var mirror = await StartAsync("x");
@@ -72,7 +72,7 @@ public sealed class MirrorTests(ShopFixture fixture) : IDisposable
         Assert.Equal("theirs", await ReadAsync());
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_misspelt_service_and_tables_with_its_rows_are_refused_and_a_move_is_awaited()
     {
         await using var mirror = Create();
@@ -88,7 +88,7 @@ public sealed class MirrorTests(ShopFixture fixture) : IDisposable
         Assert.Contains("Done", await mirror.FindWaitAsync(Limit), StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_running_mirror_waits_for_a_move_that_begins_later()
     {
@@ -107,7 +107,7 @@ public sealed class MirrorTests(ShopFixture fixture) : IDisposable
         Assert.Null(failure);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_write_after_the_first_barrier_keeps_the_mirror_open()
     {
         await using var mirror = await StartAsync("x");
@@ -116,7 +116,7 @@ public sealed class MirrorTests(ShopFixture fixture) : IDisposable
         await RequireRefusalAsync("still changing", () => mirror.CloseAsync(static _ => { }, Limit));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Without_its_head_a_mirror_refuses_prefixes_that_would_delete_rows()
     {
         await using var mirror = await StartAsync("x");
@@ -128,7 +128,7 @@ public sealed class MirrorTests(ShopFixture fixture) : IDisposable
         Assert.Equal("first", await ReadAsync());
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task States_of_another_storage_are_left_behind_only_on_purpose()
     {
@@ -144,7 +144,7 @@ public sealed class MirrorTests(ShopFixture fixture) : IDisposable
             fixture.Shop, 0, [.. final, "--key-prefix=grains", "--key-prefix=archive", "--distinct-keys=state"]);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_commit_with_an_old_stamp_changes_nothing()
     {
         await using var mirror = await StartAsync("x");
@@ -159,11 +159,11 @@ public sealed class MirrorTests(ShopFixture fixture) : IDisposable
         Assert.Equal("second", await ReadAsync());
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Slots_in_PostgreSQL_are_compared_so_that_even_an_erased_register_loses_its_row()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var slots = await PostgresTestCluster.StartAsync();
         Cluster = AdminCluster.Of(
             ((IOpenedCluster)slots.Cluster).Opened, null, new() { Timeout = TimeSpan.FromMinutes(1) });

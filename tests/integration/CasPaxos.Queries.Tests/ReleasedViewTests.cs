@@ -1,6 +1,5 @@
 using System.Text.Json;
 using CasPaxos.Testing;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Queries.Tests;
 

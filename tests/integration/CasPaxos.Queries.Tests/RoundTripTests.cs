@@ -3,7 +3,6 @@ using System.Security.Cryptography;
 using CasPaxos.Orleans.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Storage;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Queries.Tests;
 
@@ -23,7 +22,7 @@ public sealed class RoundTripTests(ShopFixture fixture, ITestOutputHelper output
 
     private readonly Dictionary<string, Order?> _expected = [];
 
-    [SkippableFact]
+    [Fact]
     public async Task An_application_moves_in_works_and_returns_with_every_state_and_reminder()
     {
         var old = await ShopCluster.CreateDatabaseAsync(fixture.Postgres, "before");

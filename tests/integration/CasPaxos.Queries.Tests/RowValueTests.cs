@@ -11,11 +11,11 @@ public sealed class RowValueTests(ShopFixture fixture) : IAsyncLifetime
 {
     private ShopCluster Shop { get; } = new(members: 1);
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync() => await Shop.DisposeAsync();
+    public async ValueTask DisposeAsync() => await Shop.DisposeAsync();
 
-    [SkippableFact]
+    [Fact]
     public async Task A_row_keeps_its_key_or_fails_alone_and_rows_without_keys_are_numbered()
     {
         var database = await fixture.Postgres.CreateDatabaseAsync("values");

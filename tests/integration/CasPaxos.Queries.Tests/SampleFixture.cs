@@ -15,7 +15,7 @@ public sealed class SampleFixture(ShopFixture servers) : IAsyncLifetime
 
     public IGrainView<SampleDb> View => Shop.Get<IGrainView<SampleDb>>();
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         Database = PostgresBinaries.SkipReason is null
             ? await SampleDb.CreateAsync(await servers.Postgres.CreateDatabaseAsync("samples"))
@@ -25,5 +25,5 @@ public sealed class SampleFixture(ShopFixture servers) : IAsyncLifetime
         await Judge.WriteAsync(seed: 0);
     }
 
-    public async Task DisposeAsync() => await Shop.DisposeAsync();
+    public async ValueTask DisposeAsync() => await Shop.DisposeAsync();
 }

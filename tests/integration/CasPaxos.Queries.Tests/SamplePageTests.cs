@@ -7,11 +7,11 @@ namespace CasPaxos.Queries.Tests;
 [Trait("Category", "Slow")]
 public sealed class SamplePageTests
 {
-    [SkippableFact]
+    [Fact]
     public async Task The_page_of_the_bank_searches_and_sums_its_accounts()
     {
         var chromium = Environment.GetEnvironmentVariable("CASPAXOS_CHROMIUM") ?? "/usr/bin/chromium";
-        Skip.If(
+        Assert.SkipWhen(
             !File.Exists(chromium) && Environment.GetEnvironmentVariable("CI") is null,
             "Chromium is missing: apt-get install chromium, or set CASPAXOS_CHROMIUM.");
         using var folder = new TemporaryFolder("caspaxos-bank-");

@@ -32,7 +32,7 @@ public sealed class SharedNameTests(ShopFixture fixture)
             .Select(one => $"{one.State}: {string.Join(' ', one.Types)}"));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task The_command_refuses_to_close_and_its_remedies_work_with_the_provider_of_Orleans()
     {
@@ -69,7 +69,7 @@ public sealed class SharedNameTests(ShopFixture fixture)
             stock.Services.GetRequiredService<IGrainFactory>().GetGrain<IProfileGrain>(GrainId.Parse(id));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task The_mirror_is_not_closed_while_types_share_a_name()
     {
         var service = $"s{Guid.NewGuid():n}";

@@ -13,7 +13,8 @@ public sealed class ShopFixture : IAsyncLifetime
 
     public ShopCluster Shop { get; } = new(members: 1);
 
-    public PostgresServer Postgres => _postgres ?? throw new SkipException(PostgresBinaries.SkipReason);
+    public PostgresServer Postgres =>
+        _postgres ?? throw Xunit.Sdk.SkipException.ForSkip(PostgresBinaries.SkipReason!);
 
     /// <summary>Null if PostgreSQL is not installed.</summary>
     public string? Database { get; private set; }
@@ -38,7 +39,7 @@ public sealed class ShopFixture : IAsyncLifetime
         }
     }
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (PostgresBinaries.SkipReason is null)
         {
@@ -52,7 +53,7 @@ public sealed class ShopFixture : IAsyncLifetime
         await Shop.CreateAsync();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await Shop.DisposeAsync();
         await (_postgres?.DisposeAsync() ?? default);

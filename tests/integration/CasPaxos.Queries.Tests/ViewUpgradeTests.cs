@@ -13,9 +13,9 @@ public sealed class ViewUpgradeTests : IAsyncLifetime
 {
     private ShopCluster Shop { get; } = new(members: 1);
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync() => await Shop.DisposeAsync();
+    public async ValueTask DisposeAsync() => await Shop.DisposeAsync();
 
     [Fact]
     public async Task A_file_of_0_5_from_another_culture_is_mapped_again_in_place()

@@ -34,7 +34,7 @@ public sealed class AccessTests(SiloFixture silo)
         ["CasPaxos:Access:3:Rights"] = "Admin",
     };
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(Reader, "shop/", true, false)]
     [InlineData(Reader, "other/", false, false)]
     [InlineData(Writer, "shop/", true, true)]
@@ -59,7 +59,7 @@ public sealed class AccessTests(SiloFixture silo)
         Assert.True(IsForbidden(listAll));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Readiness_has_details_for_operators_a_summary_for_callers_and_a_word_for_strangers()
     {
         SiloFixture.Need();
@@ -75,7 +75,7 @@ public sealed class AccessTests(SiloFixture silo)
         Assert.Equal("""{"ready":true}""", await none.Content.ReadAsStringAsync());
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Changes_and_refusals_are_in_the_log_of_the_silo()
     {
         SiloFixture.Need();
@@ -99,7 +99,7 @@ public sealed class AccessTests(SiloFixture silo)
         Assert.DoesNotContain("0123456789abcdef", log, StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Who_guesses_is_told_to_wait_and_a_right_token_from_the_same_address_is_not()
     {
         SiloFixture.Need();
@@ -118,7 +118,7 @@ public sealed class AccessTests(SiloFixture silo)
         Assert.Equal(HttpStatusCode.Unauthorized, await AskAsync(other, "a-guess-of-at-least-32-characters"));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Without_a_quorum_no_answer_of_the_HTTP_API_says_where_databases_and_silos_are()
     {

@@ -47,7 +47,7 @@ public sealed class ApiDocumentTests(SiloFixture silo)
         "GET /openapi.json 200", "HEAD /openapi.json 200",
     ];
 
-    [SkippableFact]
+    [Fact]
     public async Task Every_answer_of_the_document_can_be_had_and_is_as_it_says()
     {
         SiloFixture.Need();
@@ -88,7 +88,7 @@ public sealed class ApiDocumentTests(SiloFixture silo)
     }
 
     /// <summary>HTTP clients never send this, so the test writes the request itself.</summary>
-    [SkippableFact]
+    [Fact]
     public async Task A_transfer_encoding_that_the_server_does_not_undo_is_refused()
     {
         SiloFixture.Need();

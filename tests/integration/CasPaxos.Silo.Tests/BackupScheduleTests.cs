@@ -166,10 +166,10 @@ public sealed class BackupScheduleTests : IDisposable
         Assert.Equal(10, new ExportSurvey(file, static key => key.Text.Length == 1, logs: null, default).Wanted);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_silo_backs_up_its_databases_and_reports_a_folder_that_is_lost()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var postgres = await PostgresTestCluster.StartAsync(server: new() { InMemory = true });
         await using var silos = await SiloProcessCluster.StartAsync(
             postgres, new() { Silos = 1, MembershipInRegisters = true, Settings = Settings(rate: 1000) });

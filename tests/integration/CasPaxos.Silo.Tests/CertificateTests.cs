@@ -9,7 +9,7 @@ namespace CasPaxos.Silo.Tests;
 
 /// <summary>The programs on an ordinary network: chains, renewals, IPv6, a proxy, and secrets from files.</summary>
 [Trait("Category", "Slow")]
-public sealed class CertificateTests : IAsyncLifetime, IDisposable
+public sealed class CertificateTests : IAsyncLifetime
 {
     private const string Secret = "cluster-0123456789abcdef0123456789";
     private const string Token = "operator-0123456789abcdef0123456789abcdef";
@@ -23,13 +23,13 @@ public sealed class CertificateTests : IAsyncLifetime, IDisposable
     private readonly string _host = Loopback.HasIPv6 ? "[::1]" : "127.0.0.1";
     private readonly int[] _nodes = [FreePorts.Next(), FreePorts.Next()];
 
-    public Task InitializeAsync()
+    public ValueTask InitializeAsync()
     {
         _web.Start();
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (var process in _processes)
         {
@@ -37,9 +37,8 @@ public sealed class CertificateTests : IAsyncLifetime, IDisposable
         }
 
         _folder.Delete(recursive: true);
+        _web.Dispose();
     }
-
-    public void Dispose() => _web.Dispose();
 
     [Fact]
     public async Task Every_connection_sends_its_chain_and_follows_a_new_authority_without_a_restart()
@@ -73,13 +72,13 @@ public sealed class CertificateTests : IAsyncLifetime, IDisposable
         Assert.False(_web.Pending());
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("::1", true)]
     [InlineData("127.0.0.1", true)]
     [InlineData("127.0.0.1", false)]
     public async Task A_silo_listens_on_the_families_that_its_machine_has(string advertised, bool hasIPv6)
     {
-        Skip.If(hasIPv6 && !Loopback.HasIPv6, "This machine has no IPv6.");
+        Assert.SkipWhen(hasIPv6 && !Loopback.HasIPv6, "This machine has no IPv6.");
         var settings = Settings(0, Secret).Where(setting => !setting.Key.Contains(":Tls:")).ToDictionary();
         settings.Remove("CasPaxos:Cluster:Nodes:1");
         settings["CasPaxos:Cluster:Node"] = settings["CasPaxos:Cluster:Nodes:0"] = $"http://localhost:{_nodes[0]}";

@@ -9,7 +9,7 @@ public sealed class ClusterApiTests(SiloFixture silo)
 {
     private static readonly (string, string) Admin = ("Authorization", $"Bearer {SiloFixture.Token}");
 
-    [SkippableFact]
+    [Fact]
     public async Task Members_are_shown_and_their_quorums_changed()
     {
         SiloFixture.Need();
@@ -33,7 +33,7 @@ public sealed class ClusterApiTests(SiloFixture silo)
         Assert.Equal(200, await SendAsync("POST", "cluster/change/resume"));
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("POST", "cluster/change", """{"remove": 7}""", 422)]
     [InlineData("POST", "cluster/change", """{"add": "http://db3:7070"}""", 422)]
     [InlineData("POST", "cluster/change", """{"removed": 2}""", 400)]
@@ -51,7 +51,7 @@ public sealed class ClusterApiTests(SiloFixture silo)
         Assert.Equal(status, await SendAsync(method, path, body));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Only_administrators_are_served()
     {
         SiloFixture.Need();

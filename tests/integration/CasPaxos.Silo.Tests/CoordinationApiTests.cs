@@ -8,7 +8,7 @@ namespace CasPaxos.Silo.Tests;
 [Collection(SiloCollection.Name)]
 public sealed class CoordinationApiTests(SiloFixture silo)
 {
-    [SkippableFact]
+    [Fact]
     public async Task A_lock_is_acquired_renewed_and_released_at_different_silos_and_its_token_fences()
     {
         var first = await SendAsync("POST locks/jobs/a?duration=3600", 201);
@@ -32,7 +32,7 @@ public sealed class CoordinationApiTests(SiloFixture silo)
                 silo.Silos.Silos[2].ReadLog().Contains("tests requested 'forced release of lock jobs/a'")));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_caller_has_a_limited_number_of_leases_and_a_release_at_any_silo_makes_room()
     {
         var first = await SendAsync("POST locks/quota/a?duration=3600", 201, at: 0);
@@ -48,7 +48,7 @@ public sealed class CoordinationApiTests(SiloFixture silo)
         await SendAsync("POST locks/quota/d", 201, at: 0);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("POST locks/a?duration=0", 400)]
     [InlineData("POST locks/", 400)]
     [InlineData("PUT locks/a", 400)]
@@ -62,7 +62,7 @@ public sealed class CoordinationApiTests(SiloFixture silo)
     public Task A_wrong_or_forbidden_request_is_refused(string request, int status, string token = SiloFixture.Token) =>
         SendAsync(request, status, token: token);
 
-    [SkippableFact]
+    [Fact]
     public async Task Events_resume_at_another_silo_and_those_of_a_prefix_have_no_id()
     {
         await SendAsync("PUT registers/watched/a", 201);

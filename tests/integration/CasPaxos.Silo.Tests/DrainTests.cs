@@ -10,7 +10,7 @@ namespace CasPaxos.Silo.Tests;
 [Trait("Category", "Slow")]
 public sealed class DrainTests(SiloFixture silo)
 {
-    [SkippableFact]
+    [Fact]
     public async Task A_silo_that_is_told_to_stop_is_not_ready_and_finishes_what_is_under_way_and_sends_its_metrics()
     {
         SiloFixture.Need();
@@ -102,7 +102,7 @@ public sealed class DrainTests(SiloFixture silo)
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_silo_is_killed_paused_and_restarted_and_the_others_go_on()
     {
         SiloFixture.Need();

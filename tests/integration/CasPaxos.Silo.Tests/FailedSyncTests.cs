@@ -15,10 +15,10 @@ public sealed class FailedSyncTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [SkippableFact]
+    [Fact]
     public async Task The_check_of_a_disk_fails()
     {
-        Skip.If(DiskShim.SkipReason is not null, DiskShim.SkipReason);
+        Skip.For(DiskShim.SkipReason);
         await File.WriteAllTextAsync(Fault, "*");
 
         var (exitCode, output) = await RunAsync(
@@ -28,11 +28,11 @@ public sealed class FailedSyncTests : IDisposable
         Assert.Contains(Failed, output, StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_backup_or_export_fails_and_leaves_no_file_and_the_last_good_backup_stays()
     {
-        Skip.If(DiskShim.SkipReason is not null, DiskShim.SkipReason);
+        Skip.For(DiskShim.SkipReason);
         var (node, backups) = (new Uri($"http://127.0.0.1:{FreePorts.Next()}"), _folder.PathOf("backups"));
         await using var silo = await LoneNode.StartAsync(
             _folder,

@@ -13,7 +13,7 @@ namespace CasPaxos.Silo.Tests;
 [Collection(SiloCollection.Name)]
 public sealed class GatewayGuardTests(SiloFixture silo)
 {
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_client_with_the_name_of_a_silo_s_own_client_is_refused_and_takes_nothing_from_the_silo()
     {
@@ -29,7 +29,7 @@ public sealed class GatewayGuardTests(SiloFixture silo)
         Assert.IsType<Outcome.Applied>(written);
     }
 
-    [SkippableTheory]
+    [Theory]
     [Trait("Category", "Slow")]
     [InlineData("hosted-anything")]
     [InlineData("0123456789ABCDEF0123456789abcdef")]
@@ -41,7 +41,7 @@ public sealed class GatewayGuardTests(SiloFixture silo)
         await RefusedAsync(name);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_connection_that_says_nothing_ends()
     {
@@ -54,7 +54,7 @@ public sealed class GatewayGuardTests(SiloFixture silo)
         Assert.Equal(0, read);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_probe_of_the_port_causes_no_warning_but_a_wrong_greeting_does()
     {
         SiloFixture.Need();
@@ -86,7 +86,7 @@ public sealed class GatewayGuardTests(SiloFixture silo)
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Connections_above_the_limit_are_closed_and_clients_can_connect_again_once_others_have_left()
     {
         SiloFixture.Need();
@@ -114,7 +114,7 @@ public sealed class GatewayGuardTests(SiloFixture silo)
             await client.Registers.PutAsync(new RegisterKey("after-the-limit"), new byte[] { 1 }));
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(new byte[] { 255, 255, 255, 127, 0 })]
     [InlineData(new byte[] { 255, 255, 255, 255, 0 })]
     [InlineData(new byte[] { 4, 0, 0, 0, 1, 2, 3, 4 })]
@@ -140,7 +140,7 @@ public sealed class GatewayGuardTests(SiloFixture silo)
     }
 
     // Silos trust each other's messages. Such a message can change an acceptor's promise, or stop other silos.
-    [SkippableFact]
+    [Fact]
     public async Task A_client_that_passes_for_a_silo_after_it_has_connected_reaches_no_acceptor()
     {
         SiloFixture.Need();
@@ -173,7 +173,7 @@ public sealed class GatewayGuardTests(SiloFixture silo)
     }
 
     // If a message is for a service of a silo, Orleans forwards it to any address that the message names.
-    [SkippableFact]
+    [Fact]
     public async Task A_client_cannot_make_a_silo_connect_to_it_or_call_what_is_for_silos()
     {
         SiloFixture.Need();

@@ -7,7 +7,7 @@ namespace CasPaxos.Silo.Tests;
 [Collection(SiloCollection.Name)]
 public sealed class HealthTests(SiloFixture silo)
 {
-    [SkippableFact]
+    [Fact]
     public async Task A_silo_with_a_quorum_and_a_lost_slot_is_ready_and_says_that_it_is_degraded()
     {
         SiloFixture.Need();

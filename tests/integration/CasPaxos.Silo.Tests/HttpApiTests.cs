@@ -12,7 +12,7 @@ public sealed class HttpApiTests(SiloFixture silo)
     private static readonly (string, string) Admin = ("Authorization", $"Bearer {SiloFixture.Token}");
     private static int _keys;
 
-    [SkippableFact]
+    [Fact]
     public async Task A_register_is_created_read_overwritten_and_deleted()
     {
         SiloFixture.Need();
@@ -42,7 +42,7 @@ public sealed class HttpApiTests(SiloFixture silo)
         Assert.Equal(HttpStatusCode.Created, recreated.StatusCode);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_swap_passes_with_the_current_ETag_and_is_refused_with_another_naming_the_current_one()
     {
         SiloFixture.Need();
@@ -68,7 +68,7 @@ public sealed class HttpApiTests(SiloFixture silo)
         Assert.Equal(HttpStatusCode.NoContent, deleted.StatusCode);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_create_passes_once_and_a_read_of_what_is_known_sends_nothing()
     {
         SiloFixture.Need();
@@ -95,7 +95,7 @@ public sealed class HttpApiTests(SiloFixture silo)
         Assert.Equal([3], await stale.Content.ReadAsByteArrayAsync());
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_sealed_read_is_asked_for_by_name_and_another_kind_is_refused_naming_it()
     {
         SiloFixture.Need();
@@ -120,7 +120,7 @@ public sealed class HttpApiTests(SiloFixture silo)
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_retry_keeps_the_position_of_a_register_that_was_erased()
     {
         SiloFixture.Need();
@@ -136,7 +136,7 @@ public sealed class HttpApiTests(SiloFixture silo)
         Assert.Equal($"\"{erased}\"", SiloFixture.HeaderOf(answer, "Operation-Since"));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_recovered_put_says_whether_it_created_the_register()
     {
         SiloFixture.Need();
@@ -158,7 +158,7 @@ public sealed class HttpApiTests(SiloFixture silo)
         Assert.Equal(HttpStatusCode.NoContent, changedAgain.StatusCode);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_number_is_incremented_and_bytes_are_appended()
     {
         SiloFixture.Need();
@@ -183,7 +183,7 @@ public sealed class HttpApiTests(SiloFixture silo)
         Assert.Equal(HttpStatusCode.BadRequest, wrongAction.StatusCode);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_repeated_request_with_its_operation_id_is_applied_once()
     {
         SiloFixture.Need();
@@ -209,7 +209,7 @@ public sealed class HttpApiTests(SiloFixture silo)
         Assert.Equal(HttpStatusCode.BadRequest, wrongId.StatusCode);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("", "1 to 1024 bytes")]
     [InlineData("%FF", "not UTF-8")]
     public async Task A_key_that_cannot_be_is_refused_with_the_reason(string key, string reason)
@@ -222,7 +222,7 @@ public sealed class HttpApiTests(SiloFixture silo)
         Assert.Contains(reason, await answer.Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_key_or_a_value_over_its_limit_is_refused_naming_the_limit()
     {
         SiloFixture.Need();
@@ -248,7 +248,7 @@ public sealed class HttpApiTests(SiloFixture silo)
         }
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("PUT", "If-Match", "*")]
     [InlineData("PUT", "If-Match", "\"none-of-ours\"")]
     [InlineData("PUT", "If-None-Match", "\"none-of-ours\"")]
@@ -264,7 +264,7 @@ public sealed class HttpApiTests(SiloFixture silo)
         Assert.Equal(HttpStatusCode.BadRequest, answer.StatusCode);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Keys_that_differ_only_in_their_escapes_or_dots_are_different_registers()
     {
         SiloFixture.Need();
@@ -284,7 +284,7 @@ public sealed class HttpApiTests(SiloFixture silo)
         Assert.Equal(keys.Order(StringComparer.Ordinal), listed.Select(key => key[prefix.Length..]));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_listing_goes_page_by_page_and_refuses_a_wrong_limit()
     {
         SiloFixture.Need();
@@ -310,7 +310,7 @@ public sealed class HttpApiTests(SiloFixture silo)
         Assert.Equal(HttpStatusCode.MethodNotAllowed, post.StatusCode);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Listings_beyond_the_limit_are_told_to_come_later_and_writes_go_on()
     {
@@ -339,7 +339,7 @@ public sealed class HttpApiTests(SiloFixture silo)
         Assert.Equal([HttpStatusCode.OK, HttpStatusCode.TooManyRequests], statuses.Keys.Order());
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Without_a_quorum_it_is_unavailable_or_unknown_and_a_retry_later_tells_the_truth()
     {

@@ -11,7 +11,7 @@ namespace CasPaxos.Silo.Tests;
 [Trait("Category", "Slow")]
 public sealed partial class LocalPostgresTests
 {
-    [SkippableFact]
+    [Fact]
     public async Task A_local_cluster_in_PostgreSQL_serves_and_leaves_nothing_running_and_its_folder_to_its_kind()
     {
         var folder = NewFolder();
@@ -40,7 +40,7 @@ public sealed partial class LocalPostgresTests
         }
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Timing")]
     public async Task A_breakpoint_evicts_nobody_and_a_second_crash_needs_no_second_witness()
     {

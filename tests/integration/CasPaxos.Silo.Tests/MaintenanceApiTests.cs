@@ -6,7 +6,7 @@ namespace CasPaxos.Silo.Tests;
 [Collection(SiloCollection.Name)]
 public sealed class MaintenanceApiTests(SiloFixture silo)
 {
-    [SkippableFact]
+    [Fact]
     public async Task Registers_are_exported_and_imported_in_a_body_above_the_limit_of_values()
     {
         for (var i = 0; i < 30; i++)
@@ -29,7 +29,7 @@ public sealed class MaintenanceApiTests(SiloFixture silo)
         Assert.Matches("\"silos\":.*\"version\":\"\\d", await SendAsync("GET cluster/status", 200));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_state_is_given_as_ordinary_JSON()
     {
         await SendAsync("PUT registers/json/s/t/1/cart", 201, "\u0001\0" + """{"$id":"1","$type":"Cart","Total":7}""");
@@ -42,7 +42,7 @@ public sealed class MaintenanceApiTests(SiloFixture silo)
         await SendAsync("GET cluster/state?key=json/s/t/4/cart", 404);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("GET cluster/state?key=shop/a")]
     [InlineData("GET cluster/inspect?key=shop/a")]
     [InlineData("POST cluster/verify?prefix=shop/")]
@@ -56,7 +56,7 @@ public sealed class MaintenanceApiTests(SiloFixture silo)
         await SendAsync(request, 403, token: AccessTests.Operator);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("GET cluster/inspect")]
     [InlineData("GET cluster/inspect?key=")]
     [InlineData("POST cluster/verify?rate=0")]

@@ -14,7 +14,7 @@ public sealed class ReservedKeyTests(SiloFixture silo)
 {
     public static TheoryData<string> Reserved => [.. ReservedKeys.Prefixes.Select(prefix => $"{prefix}s/c")];
 
-    [SkippableTheory]
+    [Theory]
     [MemberData(nameof(Reserved))]
     public async Task Over_HTTP_a_reserved_register_is_neither_read_nor_changed_nor_listed(string key)
     {
@@ -41,7 +41,7 @@ public sealed class ReservedKeyTests(SiloFixture silo)
         Assert.Equal(before, await ReadDirectlyAsync(key));
     }
 
-    [SkippableTheory]
+    [Theory]
     [MemberData(nameof(Reserved))]
     public async Task A_client_s_call_to_a_reserved_register_is_refused_whatever_method_it_calls(string key)
     {
@@ -74,7 +74,7 @@ public sealed class ReservedKeyTests(SiloFixture silo)
         Assert.Equal(before, await ReadDirectlyAsync(key));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_listing_of_all_registers_leaves_the_reserved_ones_out()
     {
         SiloFixture.Need();

@@ -18,7 +18,7 @@ public sealed class RotationTests(SiloFixture silo)
     private const string Old = "old-0123456789abcdef0123456789abcdef";
     private const string New = "new-0123456789abcdef0123456789abcdef";
 
-    [SkippableFact]
+    [Fact]
     public async Task A_token_is_rotated_in_the_settings_file_under_load_without_a_refused_call()
     {
         SiloFixture.Need();
@@ -70,7 +70,7 @@ public sealed class RotationTests(SiloFixture silo)
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_client_certificate_is_rotated_without_a_gap_and_opens_the_HTTP_API_in_the_place_of_a_token()
     {
         SiloFixture.Need();

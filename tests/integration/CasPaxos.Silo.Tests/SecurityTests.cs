@@ -12,7 +12,7 @@ public sealed class SecurityTests(SiloFixture silo)
     /// <summary>The silo of the shared cluster that has a token.</summary>
     private const int Guarded = 2;
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(null)]
     [InlineData("Bearer ")]
     [InlineData("Bearer wrong")]
@@ -31,7 +31,7 @@ public sealed class SecurityTests(SiloFixture silo)
         Assert.Equal("Bearer", get.Headers.WwwAuthenticate.Single().Scheme);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task With_the_token_it_passes_and_health_needs_none_but_then_tells_no_details()
     {
         SiloFixture.Need();
@@ -52,7 +52,7 @@ public sealed class SecurityTests(SiloFixture silo)
     /// <summary>
     /// An attacker's host name may lead to this machine, and a browser on it may show pages of other sites.
     /// </summary>
-    [SkippableTheory]
+    [Theory]
     [InlineData("Host", "attacker.example", HttpStatusCode.BadRequest)]
     [InlineData("Host", "127.0.0.1.attacker.example", HttpStatusCode.BadRequest)]
     [InlineData("Host", "10.1.2.3", HttpStatusCode.BadRequest)]
@@ -91,7 +91,7 @@ public sealed class SecurityTests(SiloFixture silo)
         Assert.Null(Endpoints.FindStranger(request, onlyAddresses: false));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_page_of_this_site_may_use_the_HTTP_API()
     {
         SiloFixture.Need();
@@ -102,7 +102,7 @@ public sealed class SecurityTests(SiloFixture silo)
         Assert.True(put.IsSuccessStatusCode);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_Orleans_client_may_call_registers_and_no_other_grain()
     {
         SiloFixture.Need();

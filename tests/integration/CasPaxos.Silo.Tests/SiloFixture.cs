@@ -28,7 +28,7 @@ public sealed class SiloFixture : IAsyncLifetime
 
     public HttpClient Http { get; } = new() { Timeout = TimeSpan.FromMinutes(2) };
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (PostgresBinaries.SkipReason is not null)
         {
@@ -57,7 +57,7 @@ public sealed class SiloFixture : IAsyncLifetime
         });
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         Http.Dispose();
         if (_silos is not null)
@@ -98,7 +98,7 @@ public sealed class SiloFixture : IAsyncLifetime
     public static string HeaderOf(HttpResponseMessage answer, string name) =>
         answer.Headers.TryGetValues(name, out var values) ? values.Single() : "";
 
-    public static void Need() => Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+    public static void Need() => Skip.For(PostgresBinaries.SkipReason);
 }
 
 /// <summary>Tests that share the cluster. They run one after the other, because some of them stop servers.</summary>

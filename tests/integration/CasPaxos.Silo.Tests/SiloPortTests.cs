@@ -15,7 +15,7 @@ public sealed class SiloPortTests(SiloFixture silo)
     private const string Authority = "Silo:Tls:AuthorityPath";
     private const string Replacement = "a secret that takes the place of the first";
 
-    [SkippableFact]
+    [Fact]
     public async Task Secret_certificates_and_authority_are_replaced_silo_by_silo_while_clients_continue()
     {
         SiloFixture.Need();

@@ -97,7 +97,7 @@ public sealed class StartTests(SiloFixture silo)
         Silent(output);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_wrong_password_ends_the_start_and_is_in_no_output()
     {
@@ -131,7 +131,7 @@ public sealed class StartTests(SiloFixture silo)
         });
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_running_silo_with_a_slot_that_refuses_it_never_tells_the_password()
     {
@@ -152,7 +152,7 @@ public sealed class StartTests(SiloFixture silo)
         Assert.DoesNotContain(Secret, ready + log, StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_init_makes_the_cluster_once_and_then_refuses()
     {
         SiloFixture.Need();

@@ -7,7 +7,7 @@ namespace CasPaxos.Silo.Tests;
 [Trait("Category", "Slow")]
 public sealed class StopWithoutQuorumTests(SiloFixture silo)
 {
-    [SkippableFact]
+    [Fact]
     public async Task A_silo_stops_in_its_time_without_a_quorum_of_the_membership()
     {
         SiloFixture.Need();

@@ -20,7 +20,7 @@ public sealed class TlsSilos(SiloFixture silo) : IAsyncLifetime
 
     public SiloProcessCluster Silos => _silos!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (PostgresBinaries.SkipReason is null)
         {
@@ -37,7 +37,7 @@ public sealed class TlsSilos(SiloFixture silo) : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await (_silos?.DisposeAsync() ?? ValueTask.CompletedTask);
         Authority.Dispose();
@@ -52,7 +52,7 @@ public sealed class TlsTests(TlsSilos tls) : IClassFixture<TlsSilos>
 
     private IPEndPoint Gateway => tls.Silos.Gateways[0];
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task With_mutual_TLS_a_client_without_a_certificate_is_turned_away_and_one_with_it_works()
     {
@@ -71,7 +71,7 @@ public sealed class TlsTests(TlsSilos tls) : IClassFixture<TlsSilos>
             () => OrleansClient.ConnectAsync(Gateway, shown, tls, patience: TimeSpan.FromSeconds(6)));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task The_certificate_of_a_client_opens_the_gateway_and_not_the_port_for_silos()
     {
         SiloFixture.Need();

@@ -17,7 +17,7 @@ public sealed partial class CopiedFilesTests
 {
     private const string Move = "cp -a slot0 copy && rm -r slot0 && mv copy slot0";
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("rm -r slot0 && mv copy slot0")]
     [InlineData("rm -r slot0 && cp -r copy slot0")]
     [InlineData("rm slot0/* && tar -C copy -c . | tar -C slot0 -x")]
@@ -47,7 +47,7 @@ public sealed partial class CopiedFilesTests
         Assert.Contains("restored to an earlier state", await RefusalAsync(stores), StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_moved_store_serves_when_all_have_answered_and_is_then_the_original()
     {
         await using var stores = await CreateAsync();
@@ -63,7 +63,7 @@ public sealed partial class CopiedFilesTests
         await ServesAsync(stores);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Every_member_refuses_the_original_as_soon_as_its_copy_serves()
     {
         await using var stores = await CreateAsync();
@@ -81,7 +81,7 @@ public sealed partial class CopiedFilesTests
         Assert.Contains("another copy of it has served", await RefusalAsync(stores), StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_file_confirms_a_copy_without_a_restart_and_is_removed()
     {
         await using var stores = await CreateAsync();
@@ -95,7 +95,7 @@ public sealed partial class CopiedFilesTests
         Assert.False(File.Exists(file));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Copies_of_all_stores_serve_together()
     {
         await using var stores = await CreateAsync();
@@ -109,7 +109,7 @@ public sealed partial class CopiedFilesTests
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_operator_confirms_one_copy_and_no_later_one()
     {
         await using var stores = await CreateAsync();
@@ -129,7 +129,7 @@ public sealed partial class CopiedFilesTests
         Assert.Contains($"{name}' names other files", await RefusalAsync(stores), StringComparison.Ordinal);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("mv slot0 away && mv away slot0")]
     [InlineData("chmod -R g+rw slot0 && chown -R $(id -u) slot0 && touch slot0/*")] // As Kubernetes' fsGroup does.
     [InlineData("cp -a slot0 backup && cp -al slot0 links")]
@@ -143,7 +143,7 @@ public sealed partial class CopiedFilesTests
         await ServesAsync(stores);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Files_of_a_release_without_notes_need_only_a_quorum_unless_their_times_show_a_copy()
     {
         await using var stores = await CreateAsync();
@@ -163,7 +163,7 @@ public sealed partial class CopiedFilesTests
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_new_member_in_a_wiped_folder_does_not_wait_for_the_store_that_it_replaces()
     {
         await using var stores = await CreateAsync();
@@ -199,7 +199,7 @@ public sealed partial class CopiedFilesTests
     /// <summary>Makes three stores that hold the value "old", and closes them.</summary>
     private static async Task<TestStores> CreateAsync()
     {
-        Skip.If(OperatingSystem.IsWindows(), "The test copies files with the programs of Unix.");
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "The test copies files with the programs of Unix.");
         var stores = await TestStores.CreateAsync(slots: 3);
         foreach (var slot in stores.Configuration.All)
         {

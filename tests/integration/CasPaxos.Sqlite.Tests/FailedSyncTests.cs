@@ -6,12 +6,12 @@ namespace CasPaxos.Sqlite.Tests;
 /// <summary>The syncs that a store makes without SQLite, and the one whose failure SQLite ignores.</summary>
 public sealed class FailedSyncTests
 {
-    [SkippableTheory]
+    [Theory]
     [InlineData("*/registers.db.lock")]
     [InlineData("*/slot0")]
     public async Task A_store_does_not_open_while_a_sync_fails_and_opens_afterwards(string failing)
     {
-        Skip.If(DiskShim.SkipReason is not null, DiskShim.SkipReason);
+        Skip.For(DiskShim.SkipReason);
         await using var stores = await TestStores.CreateAsync();
         await stores.CloseAsync();
         var fault = Path.Combine(stores.Folder, "fault");

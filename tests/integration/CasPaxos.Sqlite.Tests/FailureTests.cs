@@ -135,7 +135,7 @@ public sealed class FailureTests
         AssertEqual(new AcceptorReply.Report(B(1), Bytes("v")), await stores.Acceptor.ReadAsync("a"));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_full_disk_gives_no_positive_answer_loses_none_and_serves_again_when_there_is_room() // T-A2
     {
         ServerFolder? disk = null;
@@ -145,7 +145,7 @@ public sealed class FailureTests
         }
         catch (NotSupportedException failure)
         {
-            Skip.If(true, failure.Message);
+            Assert.Skip(failure.Message);
         }
 
         await using var stores = await TestStores.CreateAsync(configure: options => options with

@@ -25,7 +25,7 @@ public sealed class KilledStore : IAsyncLifetime
         $"round {round} of {key}." + new string(
             'v', (key[^2..], round) switch { ("50", _) or ("61", 1) => 20_000, ("51", _) => 1_500, _ => 0 });
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await using var stores = await TestStores.CreateAsync(inMemory: true);
         ClusterId = stores.Configuration.ClusterId;
@@ -45,7 +45,7 @@ public sealed class KilledStore : IAsyncLifetime
         Image = await Image.TakeAsync(stores);
     }
 
-    public Task DisposeAsync() => Task.CompletedTask;
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     private async Task WriteAsync(TestStores stores, string prefix, IEnumerable<int> numbers, int round)
     {

@@ -32,7 +32,7 @@ public sealed class LocationTests : IDisposable
         Assert.Single(ClusterDecisions.FindSharedServers(nodes, allowed: true));
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("data")]
     [InlineData("link")]
     public async Task One_folder_is_refused_under_any_name_before_anything_is_written(string second)
@@ -40,7 +40,7 @@ public sealed class LocationTests : IDisposable
         var data = Directory.CreateDirectory(Path.Combine(_folder, "data"));
         if (second == "link")
         {
-            Skip.If(OperatingSystem.IsWindows(), "Windows allows symbolic links only with a special right.");
+            Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows allows symbolic links only with a special right.");
             Directory.CreateSymbolicLink(Path.Combine(_folder, second), data.FullName);
         }
 
@@ -54,10 +54,10 @@ public sealed class LocationTests : IDisposable
         Assert.Empty(data.GetFileSystemInfos());
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Another_folder_under_the_same_path_is_another_store() // As each container has its volume.
     {
-        Skip.IfNot(OperatingSystem.IsLinux(), "Other systems know a folder only by its path.");
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "Other systems know a folder only by its path.");
         var volume = Directory.CreateDirectory(Path.Combine(_folder, "volume")).FullName;
         var store = new SqliteSlotStore(TestStores.OptionsFor(Path.Combine(volume, "new", "registers.db")), 0);
 

@@ -26,10 +26,10 @@ public sealed class OpeningTests
         Assert.Equal("opened", alone);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_process_without_file_locks_is_refused()
     {
-        Skip.If(OperatingSystem.IsWindows(), "Windows always has file locks.");
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows always has file locks.");
         await using var stores = await TestStores.CreateAsync();
         await stores.CloseAsync();
 
@@ -39,10 +39,10 @@ public sealed class OpeningTests
         Assert.Contains("DOTNET_SYSTEM_IO_DISABLEFILELOCKING", refusal, StringComparison.Ordinal);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_store_in_memory_is_refused_unless_an_option_allows_it()
     {
-        Skip.IfNot(OperatingSystem.IsLinux() && Directory.Exists("/dev/shm"), "Linux has it.");
+        Assert.SkipUnless(OperatingSystem.IsLinux() && Directory.Exists("/dev/shm"), "Linux has it.");
         await using var stores = await TestStores.CreateAsync(inMemory: true);
         await stores.Acceptor.AcceptAsync("a", B(1), "v");
         var strict = stores.Options[0] with { AllowAnyFileSystem = false };
@@ -229,11 +229,11 @@ public sealed class OpeningTests
         await RefusalAsync(stores.Acceptor);
     }
 
-    [SkippableFact]
+    [Fact]
     [System.Runtime.Versioning.UnsupportedOSPlatform("windows")]
     public async Task Only_the_owner_can_read_the_files_of_a_new_store_and_its_copy()
     {
-        Skip.If(OperatingSystem.IsWindows(), "Windows has no Unix modes.");
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows has no Unix modes.");
         await using var stores = await TestStores.CreateAsync(
             configure: options => options with { LogBytesMax = 1 << 20, ReserveBytes = 1 << 20 });
         await stores.Acceptor.AcceptAsync("a", B(1), "v");

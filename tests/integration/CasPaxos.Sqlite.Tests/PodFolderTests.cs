@@ -27,12 +27,13 @@ public sealed class PodFolderTests
     public void The_innermost_mount_of_a_folder_decides(string folder, bool isEmptyDir) =>
         Assert.Equal(isEmptyDir, PodFolder.IsEmptyDir(folder, Mounts));
 
-    [SkippableFact]
+    [Fact]
     public async Task No_store_is_made_there_but_one_that_exists_still_opens()
     {
-        Skip.IfNot(OperatingSystem.IsLinux(), "Only Linux shows the volumes of a pod.");
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "Only Linux shows the volumes of a pod.");
         using var folder = new TemporaryFolder("caspaxos-pod-");
-        Skip.If(StorePlace.FindProblem(folder.PathOf()) is not null, "The temporary folder is not on a local disk.");
+        Assert.SkipWhen(
+            StorePlace.FindProblem(folder.PathOf()) is not null, "The temporary folder is not on a local disk.");
         var volume = Directory.CreateDirectory(folder.PathOf("volumes", "kubernetes.io~empty-dir", "data"));
         Directory.CreateSymbolicLink(folder.PathOf("data"), volume.FullName);
         var any = TestStores.OptionsFor(folder.PathOf("data", "registers.db"));

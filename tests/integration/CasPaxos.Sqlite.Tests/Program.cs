@@ -10,7 +10,7 @@ internal static class Program
         kills <count> [seed]   Kills processes at every step of their commits, and looks what the store holds.
         """;
 
-    public static async Task<int> Main(string[] arguments)
+    public static async Task<int> RunAsync(string[] arguments)
     {
         switch (arguments)
         {

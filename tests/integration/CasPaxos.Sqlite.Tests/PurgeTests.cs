@@ -188,7 +188,7 @@ public sealed class PurgeTests
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_purge_is_refused_on_a_nearly_full_disk_and_succeeds_when_there_is_room()
     {
         ServerFolder? disk = null;
@@ -198,7 +198,7 @@ public sealed class PurgeTests
         }
         catch (NotSupportedException failure)
         {
-            Skip.If(true, failure.Message);
+            Assert.Skip(failure.Message);
         }
 
         await using var stores = await TestStores.CreateAsync(configure: options =>

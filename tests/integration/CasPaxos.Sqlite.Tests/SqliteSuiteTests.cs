@@ -7,9 +7,9 @@ public sealed class SqliteSuiteTests : AcceptorSuite, IAsyncLifetime
 {
     private readonly List<IAsyncDisposable> _opened = [];
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (var opened in Enumerable.Reverse(_opened))
         {

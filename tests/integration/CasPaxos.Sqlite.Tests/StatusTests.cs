@@ -9,7 +9,7 @@ namespace CasPaxos.Sqlite.Tests;
 /// <summary>The status of a store that cannot write, although nobody has tried to.</summary>
 public sealed class StatusTests
 {
-    [SkippableFact]
+    [Fact]
     public async Task An_idle_store_on_a_full_disk_does_not_serve_and_one_with_little_room_warns()
     {
         ServerFolder? disk = null;
@@ -19,7 +19,7 @@ public sealed class StatusTests
         }
         catch (NotSupportedException failure)
         {
-            Skip.If(true, failure.Message);
+            Assert.Skip(failure.Message);
         }
 
         await using var stores = await TestStores.CreateAsync(configure: options => options with
@@ -60,12 +60,12 @@ public sealed class StatusTests
         }
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("")]
     [InlineData("-wal")]
     public async Task A_store_whose_file_or_log_was_deleted_does_not_serve(string suffix)
     {
-        Skip.If(OperatingSystem.IsWindows(), "Windows lets nobody delete these files while they are open.");
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows lets nobody delete these files while they are open.");
         await using var stores = await TestStores.CreateAsync();
         await stores.Acceptor.AcceptAsync("a", B(1), "v");
 
@@ -74,10 +74,10 @@ public sealed class StatusTests
         Assert.Contains("deleted", (await stores.Acceptor.StatusAsync(default)).Problem);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_stop_saves_a_log_that_was_deleted()
     {
-        Skip.If(OperatingSystem.IsWindows(), "Windows lets nobody delete these files while they are open.");
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows lets nobody delete these files while they are open.");
         await using var stores = await TestStores.CreateAsync();
         await stores.Acceptor.AcceptAsync("a", B(1), "v");
         File.Delete($"{stores.Options[0].Path}-wal");

@@ -10,7 +10,7 @@ public abstract partial class AcceptorSuite
 {
     private static readonly Floors Floors = new(B(20), 7);
 
-    [SkippableFact]
+    [Fact]
     public async Task A_newer_configuration_is_adopted_and_binds_every_acceptor_over_the_store()
     {
         var store = await NewAsync();
@@ -30,7 +30,7 @@ public abstract partial class AcceptorSuite
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task The_floors_of_a_configuration_join_those_of_the_store()
     {
         var store = await NewAsync();
@@ -53,7 +53,7 @@ public abstract partial class AcceptorSuite
         AssertEqual(new AcceptorReply.Refused(B(20), B(20)), await store.Right.PrepareAsync("other", B(19), epoch: 5));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_store_that_has_left_serves_nothing_and_still_names_its_epoch()
     {
         var store = await NewAsync();
@@ -70,7 +70,7 @@ public abstract partial class AcceptorSuite
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_configuration_that_contradicts_the_store_is_an_alarm_and_changes_nothing()
     {
         var store = await NewAsync();
@@ -89,7 +89,7 @@ public abstract partial class AcceptorSuite
     }
 
     /// <summary>The list of registers for a change must be complete, so it must be of the joint epoch.</summary>
-    [SkippableFact]
+    [Fact]
     public async Task A_scan_is_refused_in_every_other_epoch_and_reports_the_floors()
     {
         var store = await NewWithPromisesInRowsAsync();

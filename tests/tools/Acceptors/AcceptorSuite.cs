@@ -19,7 +19,7 @@ public abstract partial class AcceptorSuite
     /// <summary>The same for tests whose replies show whether a promise is in a row.</summary>
     protected virtual Task<StoreUnderTest> NewWithPromisesInRowsAsync() => NewAsync();
 
-    [SkippableFact]
+    [Fact]
     public async Task A_prepare_is_promised_above_every_ballot_seen_and_reports_what_is_accepted()
     {
         var acceptor = (await NewAsync()).Left;
@@ -29,7 +29,7 @@ public abstract partial class AcceptorSuite
         AssertEqual(new AcceptorReply.Promised(B(3), Bytes("v")), await acceptor.PrepareAsync("a", B(4, P2)));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_prepare_with_a_ballot_that_was_used_or_lower_is_refused_with_the_winner() // T-A4, T-A6
     {
         var acceptor = (await NewAsync()).Left;
@@ -42,7 +42,7 @@ public abstract partial class AcceptorSuite
         AssertRefused(B(5), await acceptor.PrepareAsync("accepted", B(4, P2)));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_accept_holds_at_and_above_the_promise_and_not_below()
     {
         var acceptor = (await NewAsync()).Left;
@@ -54,7 +54,7 @@ public abstract partial class AcceptorSuite
         AssertRefused(B(6), await acceptor.AcceptAsync("a", B(5), "v"));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task The_very_same_accept_again_holds_and_other_bytes_are_refused()
     {
         var acceptor = (await NewWithPromisesInRowsAsync()).Left;
@@ -65,7 +65,7 @@ public abstract partial class AcceptorSuite
         AssertRefused(B(9, P2), await acceptor.AcceptAsync("a", B(3), "w", next: B(4)));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_accept_promises_the_next_ballot_and_never_lowers_a_promise()
     {
         var acceptor = (await NewAsync()).Left;
@@ -75,7 +75,7 @@ public abstract partial class AcceptorSuite
         AssertRefused(B(7), await acceptor.PrepareAsync("a", B(6, P2)));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task What_one_acceptor_promised_binds_another_one_over_the_same_store() // T-A1, T-O1, T-O4
     {
         var store = await NewAsync();
@@ -88,7 +88,7 @@ public abstract partial class AcceptorSuite
         AssertEqual(new AcceptorReply.Report(B(5), Bytes("v")), await store.Right.ReadAsync("accepted"));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_erased_register_keeps_its_floor() // Rules 15 and 16, T-G4
     {
         var acceptor = (await NewAsync()).Left;
@@ -103,7 +103,7 @@ public abstract partial class AcceptorSuite
         AssertEqual(new AcceptorReply.Promised(Ballot.Zero, default), await acceptor.PrepareAsync("a", B(8)));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_erased_register_keeps_its_version_and_a_promise_does_not_hide_it() // Rule 19
     {
         var store = await NewAsync();
@@ -118,7 +118,7 @@ public abstract partial class AcceptorSuite
         AssertEqual(new AcceptorReply.Report(B(5), Bytes("new")), await store.Right.ReadAsync("a"));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_version_floor_never_falls_and_a_promise_that_is_erased_leaves_it() // Rule 19
     {
         var acceptor = (await NewAsync()).Left;
@@ -134,7 +134,7 @@ public abstract partial class AcceptorSuite
         AssertRefused(B(9), await acceptor.PrepareAsync("a", B(8)));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_older_epoch_is_fenced_and_a_newer_one_refused_as_behind() // Rule 6
     {
         var acceptor = (await NewAsync()).Left;
@@ -156,7 +156,7 @@ public abstract partial class AcceptorSuite
         AssertEqual(new AcceptorReply.Report(B(5), Bytes(Tombstone)), await acceptor.ReadAsync("a"));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Numbers_that_nobody_could_have_reached_are_denied_and_the_others_of_the_batch_are_not()
     {
         var acceptor = (await NewAsync()).Left;
@@ -175,7 +175,7 @@ public abstract partial class AcceptorSuite
         AssertEqual(new AcceptorReply.Report(Ballot.Zero, default), await acceptor.ReadAsync("b"));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_register_that_is_not_deleted_is_not_erased()
     {
         var acceptor = (await NewAsync()).Left;
@@ -186,7 +186,7 @@ public abstract partial class AcceptorSuite
         AssertEqual(new AcceptorReply.Report(B(3), Bytes("live")), await acceptor.ReadAsync("a"));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Keys_and_values_of_every_kind_come_back_as_they_were() // T-A10
     {
         var store = await NewAsync();
@@ -211,7 +211,7 @@ public abstract partial class AcceptorSuite
         }
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(1)]
     [InlineData(2)]
     public async Task Random_sequences_give_the_replies_of_the_rule(int seed)
@@ -233,7 +233,7 @@ public abstract partial class AcceptorSuite
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Two_activations_at_once_answer_as_one_after_the_other_would_two_hundred_times() // T-O1, T-O2
     {
         var store = await NewWithPromisesInRowsAsync();
@@ -262,7 +262,7 @@ public abstract partial class AcceptorSuite
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Of_two_first_writers_with_one_ballot_exactly_one_wins_two_hundred_times() // T-O2
     {
         var store = await NewAsync();

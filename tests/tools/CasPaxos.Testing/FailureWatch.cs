@@ -1,8 +1,8 @@
 namespace CasPaxos.Testing;
 
 /// <summary>
-/// Notices a failed assertion or wait in the code that has created it, and in all that this calls afterwards. xUnit 2
-/// does not tell a test its own result.
+/// Notices a failed assertion or wait in the code that has created it, and in all that this calls afterwards. A
+/// scope in a test's body ends before xunit knows the result.
 /// </summary>
 internal sealed class FailureWatch
 {
@@ -12,7 +12,7 @@ internal sealed class FailureWatch
 
     static FailureWatch() => AppDomain.CurrentDomain.FirstChanceException += static (_, thrown) =>
     {
-        if (thrown.Exception.GetType().Namespace == "Xunit.Sdk")
+        if (thrown.Exception.GetType() is { Namespace: "Xunit.Sdk", Name: not "SkipException" })
         {
             Report();
         }

@@ -96,7 +96,7 @@ public sealed class TestScope([CallerFilePath] string name = "") : IAsyncDisposa
         }
     }
 
-    /// <summary>The same for a test class, because xUnit 2 does not call <see cref="DisposeAsync"/>.</summary>
+    /// <summary>The same for an owner that is disposed synchronously.</summary>
     public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
 
     private static Task DisposeOfAsync(object? owned)

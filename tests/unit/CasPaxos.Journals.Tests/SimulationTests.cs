@@ -1,7 +1,6 @@
 using CasPaxos.Journals.Tests.Simulated;
 using CasPaxos.Logs;
 using CasPaxos.Simulation;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Journals.Tests;
 

@@ -11,7 +11,7 @@ public sealed class ChangeLogOnMariaDb(MariaDbServers servers) : ChangeLogSuite(
 public sealed class ChangeLogOnMySql(MySqlServers84 servers) : ChangeLogSuite(servers), IClassFixture<MySqlServers84>
 {
     /// <summary>Only this server of the tests has a binary log.</summary>
-    [SkippableFact]
+    [Fact]
     public async Task A_binary_log_needs_rows_and_a_further_right()
     {
         await StartAsync();

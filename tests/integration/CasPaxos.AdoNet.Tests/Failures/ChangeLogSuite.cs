@@ -25,7 +25,7 @@ public abstract class ChangeLogSuite(FailingServers servers) : FailureSuite(serv
 
     private ChangeLog Log => DatabaseSnapshots.LogOf(Acceptor)!;
 
-    [SkippableFact]
+    [Fact]
     public async Task A_login_with_the_rights_of_a_silo_reads_accepts_and_erasures_but_no_promises()
     {
         await StartOneAsync();
@@ -51,7 +51,7 @@ public abstract class ChangeLogSuite(FailingServers servers) : FailureSuite(serv
     }
 
     /// <summary>In MySQL, a write that has lost fails inside its statement, after triggers of other rows.</summary>
-    [SkippableFact]
+    [Fact]
     public async Task A_write_that_loses_against_another_process_changes_nothing_and_leaves_no_entry()
     {
         var start = await StartAsync();
@@ -64,7 +64,7 @@ public abstract class ChangeLogSuite(FailingServers servers) : FailureSuite(serv
         Assert.Equal([Row("a", B(5)), Row("0", B(1))], (await ReadAsync(start)).Changes);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_position_never_passes_a_write_in_flight()
     {
         var start = await StartAsync();
@@ -90,7 +90,7 @@ public abstract class ChangeLogSuite(FailingServers servers) : FailureSuite(serv
         Assert.Equal((await reads[0]).Next, (await reads[1]).Next);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Pages_name_each_write_of_concurrent_processes_once()
     {
         var position = await StartAsync();
@@ -116,7 +116,7 @@ public abstract class ChangeLogSuite(FailingServers servers) : FailureSuite(serv
         Assert.Equal((240, 240), (named.Count, named.Distinct().Count()));
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("insert")]
     [InlineData("update")]
     [InlineData("delete")]
@@ -136,7 +136,7 @@ public abstract class ChangeLogSuite(FailingServers servers) : FailureSuite(serv
         await BeginsAgainAsync(start);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_trigger_that_was_away_between_two_reads_is_noticed()
     {
         var start = await StartAsync();
@@ -156,7 +156,7 @@ public abstract class ChangeLogSuite(FailingServers servers) : FailureSuite(serv
     }
 
     /// <summary>PostgreSQL drops no role that owns something.</summary>
-    [SkippableFact]
+    [Fact]
     public async Task A_log_whose_login_was_dropped_is_incomplete_and_can_be_made_again()
     {
         _cluster = await StartOneAsync();
@@ -178,7 +178,7 @@ public abstract class ChangeLogSuite(FailingServers servers) : FailureSuite(serv
         Assert.True((await ReadAsync(null)).HasJournal);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_emptied_table_does_not_answer_although_its_ids_return()
     {
         var start = await StartAsync();
@@ -189,7 +189,7 @@ public abstract class ChangeLogSuite(FailingServers servers) : FailureSuite(serv
         Assert.Null((await ReadAsync(start)).Changes);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Writes_trim_the_log_and_a_trimmed_position_has_no_answer()
     {
         var start = await StartAsync();
@@ -210,7 +210,7 @@ public abstract class ChangeLogSuite(FailingServers servers) : FailureSuite(serv
         Assert.Equal(200, (await ReadAsync(first.Next)).Changes!.Count);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Turning_the_log_off_leaves_nothing_and_never_drops_what_others_have_made()
     {
         var start = await StartAsync();
@@ -233,7 +233,7 @@ public abstract class ChangeLogSuite(FailingServers servers) : FailureSuite(serv
             () => ((IChangeLogStore)Replicas.StoresOf(Owner)[0]).ResetChangeLogAsync(Guid.NewGuid(), true, default));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_long_transaction_fails_the_command_soon_and_leaves_the_log_as_it_was()
     {
         var start = await StartAsync();
@@ -248,7 +248,7 @@ public abstract class ChangeLogSuite(FailingServers servers) : FailureSuite(serv
         Assert.Equal(["a"], KeysOf(await ReadAsync(start)));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_log_of_format_1_is_read_and_removed()
     {
         _cluster = await StartOneAsync();
@@ -263,7 +263,7 @@ public abstract class ChangeLogSuite(FailingServers servers) : FailureSuite(serv
         Assert.False((await Log.LookAsync(1, default)).Exists);
     }
 
-    [SkippableTheory]
+    [Theory]
     [Trait("Category", "Slow")]
     [InlineData(false)]
     [InlineData(true)]
@@ -285,7 +285,7 @@ public abstract class ChangeLogSuite(FailingServers servers) : FailureSuite(serv
         await BeginsAgainAsync(start);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_loaded_dump_never_answers_for_an_earlier_position()
     {
         var start = await StartAsync();
@@ -312,7 +312,7 @@ public abstract class ChangeLogSuite(FailingServers servers) : FailureSuite(serv
         await BeginsAgainAsync(start);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_table_of_changes_that_was_loaded_from_a_dump_does_not_answer_although_its_ids_return()
     {
         await StartAsync();

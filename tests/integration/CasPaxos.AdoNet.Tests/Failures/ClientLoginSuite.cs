@@ -24,7 +24,7 @@ public abstract class ClientLoginSuite(FailingServers servers) : FailureSuite(se
 
     private bool IsPostgres => Admin is PostgresAdmin;
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("client")]
     [InlineData("reader")]
     [InlineData("silo")]
@@ -45,7 +45,7 @@ public abstract class ClientLoginSuite(FailingServers servers) : FailureSuite(se
         Assert.Equal(B(1), Assert.IsType<AcceptorReply.Report>(behind).AcceptedBallot);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_client_finds_the_members_that_its_settings_lack_and_outlives_those_that_they_have()
     {
         var cluster = await StartAsync("client");
@@ -60,7 +60,7 @@ public abstract class ClientLoginSuite(FailingServers servers) : FailureSuite(se
         Assert.Equal(("old", "new"), (TextOf(before), TextOf(after)));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task The_login_of_a_client_can_neither_read_nor_change_other_registers()
     {
         await StartAsync("client");
@@ -91,7 +91,7 @@ public abstract class ClientLoginSuite(FailingServers servers) : FailureSuite(se
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_login_without_the_right_is_told_the_script()
     {
         await StartAsync("none");

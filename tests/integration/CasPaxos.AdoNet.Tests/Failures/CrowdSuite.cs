@@ -17,7 +17,7 @@ public abstract class CrowdSuite(FailingServers servers) : FailureSuite(servers)
 
     private readonly string _login = NewName();
 
-    [SkippableFact]
+    [Fact]
     public async Task A_provider_waits_for_locked_tables_for_longer_than_for_a_silent_server()
     {
         var cluster = await StartOneAsync(new PostgresAcceptorOptions { ConnectTimeout = TimeSpan.FromMinutes(1) });
@@ -36,7 +36,7 @@ public abstract class CrowdSuite(FailingServers servers) : FailureSuite(servers)
         Assert.IsType<Outcome.Applied>(await writing);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_server_without_a_further_connection_serves_writes_and_health_checks_over_those_that_are_open()
     {
         var cluster = await OpenAsLoginAsync();
@@ -53,7 +53,7 @@ public abstract class CrowdSuite(FailingServers servers) : FailureSuite(servers)
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_process_that_has_no_connection_to_a_full_server_is_told_so()
     {
         (await OpenAsLoginAsync()).Dispose();
@@ -68,7 +68,7 @@ public abstract class CrowdSuite(FailingServers servers) : FailureSuite(servers)
         Assert.False(failure.MayHaveTakenEffect);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Timing")]
     public async Task The_connections_of_a_burst_are_closed_except_for_one()
     {

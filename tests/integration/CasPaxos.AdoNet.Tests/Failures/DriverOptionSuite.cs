@@ -22,7 +22,7 @@ public abstract class DriverOptionSuite(FailingServers servers) : FailureSuite(s
 
     public static TheoryData<int> Options => [.. Enumerable.Range(0, 5)];
 
-    [SkippableTheory]
+    [Theory]
     [MemberData(nameof(Options))]
     public async Task With_any_options_values_stay_as_they_are_and_an_old_dump_is_refused(int options)
     {

@@ -16,7 +16,7 @@ public abstract class FailingServers(DatabaseProduct product) : IAsyncLifetime
     /// <summary>Returns a server, and starts it when it is first needed.</summary>
     public async Task<DatabaseAdmin> GetAsync(int index)
     {
-        Skip.If(DatabaseAdmin.SkipReasonOf(product) is not null, DatabaseAdmin.SkipReasonOf(product));
+        Skip.For(DatabaseAdmin.SkipReasonOf(product));
         var admin = await (_servers[index] = _servers.GetValueOrDefault(index) ?? StartAsync());
         if (!admin.Server.IsRunning)
         {
@@ -28,9 +28,9 @@ public abstract class FailingServers(DatabaseProduct product) : IAsyncLifetime
         async Task<DatabaseAdmin> StartAsync() => Scope.AddServer(await DatabaseAdmin.StartAsync(product));
     }
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public Task DisposeAsync() => Scope.DisposeAsync().AsTask();
+    public ValueTask DisposeAsync() => Scope.DisposeAsync();
 }
 
 public sealed class PostgresServers() : FailingServers(DatabaseProduct.Postgres);

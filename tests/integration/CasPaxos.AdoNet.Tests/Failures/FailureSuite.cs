@@ -48,9 +48,9 @@ public abstract class FailureSuite(FailingServers servers) : IAsyncLifetime
     /// <summary>The connection strings that lead through them.</summary>
     protected List<string> Databases { get; } = [];
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public Task DisposeAsync() => Scope.DisposeAsync().AsTask();
+    public ValueTask DisposeAsync() => Scope.DisposeAsync();
 
     protected static string NewName() => $"t{Guid.NewGuid():n}"[..20];
 

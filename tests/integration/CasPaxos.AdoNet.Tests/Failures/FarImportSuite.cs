@@ -8,7 +8,7 @@ namespace CasPaxos.AdoNet.Tests.Failures;
 /// <summary>An operator imports from 100 ms away, while the application writes beside the databases.</summary>
 public abstract class FarImportSuite(FailingServers servers) : FailureSuite(servers)
 {
-    [SkippableFact]
+    [Fact]
     public async Task A_register_that_is_written_constantly_does_not_stop_the_import_of_the_others()
     {
         var far = ClientOf(await StartThreeAsync(), new() { Timeout = TimeSpan.FromSeconds(10) });

@@ -7,7 +7,7 @@ namespace CasPaxos.AdoNet.Tests.Failures;
 /// <summary>The file system of the server has no room left.</summary>
 public abstract class FullDiskSuite(FailingServers servers) : FailureSuite(servers)
 {
-    [SkippableFact]
+    [Fact]
     public async Task A_full_disk_gives_no_positive_answer_and_loses_none() // T-A2
     {
         try
@@ -16,7 +16,7 @@ public abstract class FullDiskSuite(FailingServers servers) : FailureSuite(serve
         }
         catch (NotSupportedException failure)
         {
-            Skip.If(true, failure.Message);
+            Assert.Skip(failure.Message);
         }
 
         var cluster = await StartOneAsync(Brisk);

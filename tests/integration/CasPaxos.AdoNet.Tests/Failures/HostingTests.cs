@@ -10,7 +10,7 @@ public sealed class HostingTests : IDisposable
 
     public void Dispose() => _scope.Dispose();
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("--cluster_name=shop --hot_standby=on --wal_log_hints=on --track_commit_timestamp=off", true)]
     [InlineData("--cluster_name=shop --hot_standby=on", false)]
     public async Task The_init_and_the_status_warn_of_Patroni(string arguments, bool warns)
@@ -20,14 +20,14 @@ public sealed class HostingTests : IDisposable
         await AssertCaveatAsync(server.ConnectionString(), warns ? "Patroni" : null);
     }
 
-    [SkippableTheory]
+    [Theory]
     [Trait("Category", "Slow")]
     [InlineData("--server-id=42 --log-bin=mysql-bin --sync-binlog=1", "--server-id=42 to")]
     [InlineData("--server-id=1000 --log-bin=mysql-bin --sync-binlog=1", null)]
     [InlineData("--server-id=1", null)]
     public async Task The_init_and_the_status_warn_of_an_id_that_Bitnami_has_drawn(string arguments, string? remedy)
     {
-        Skip.If(MariaDbServer.SkipReason is not null, MariaDbServer.SkipReason);
+        Skip.For(MariaDbServer.SkipReason);
         var parent = Directory.CreateDirectory(_scope.PathOf("bitnami/mariadb")).FullName;
         var server = _scope.AddServer(await MariaDbServer.StartAsync());
         await server.KillAsync();
@@ -37,7 +37,7 @@ public sealed class HostingTests : IDisposable
         await AssertCaveatAsync(await server.CreateReplicaAsync("shop"), remedy);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Aurora_is_refused_by_name_before_anything_is_written()
     {
         var server = await StartPostgresAsync([]);
@@ -55,7 +55,7 @@ public sealed class HostingTests : IDisposable
         Assert.Equal(0L, await server.ExecuteAsync("SELECT count(*) FROM pg_roles WHERE rolname LIKE 'caspaxos%'"));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_login_that_may_not_see_the_settings_has_a_replica_that_serves()
     {
         var server = await StartPostgresAsync([]);
@@ -71,7 +71,7 @@ public sealed class HostingTests : IDisposable
 
     private async Task<PostgresServer> StartPostgresAsync(string[] arguments)
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         return _scope.AddServer(await PostgresServer.StartAsync(new() { InMemory = true, Arguments = arguments }));
     }
 

@@ -15,7 +15,7 @@ public abstract class LoginSuite(FailingServers servers) : FailureSuite(servers)
 
     private readonly string _user = NewName();
 
-    [SkippableFact]
+    [Fact]
     public async Task A_wrong_password_is_named_as_a_refusal_and_a_closed_port_is_not()
     {
         await StartAsync();
@@ -28,7 +28,7 @@ public abstract class LoginSuite(FailingServers servers) : FailureSuite(servers)
         Assert.Matches("Connection refused|Unable to connect", closed.Problem); // MySQL's drivers hide the cause.
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task No_message_has_a_password()
     {
         await StartAsync();
@@ -55,7 +55,7 @@ public abstract class LoginSuite(FailingServers servers) : FailureSuite(servers)
     }
 
     /// <summary>The steps of the security page: make a second login, use it, and lock the first one out.</summary>
-    [SkippableFact]
+    [Fact]
     public async Task A_password_is_rotated_without_a_gap_by_a_second_login()
     {
         await StartAsync();
@@ -73,7 +73,7 @@ public abstract class LoginSuite(FailingServers servers) : FailureSuite(servers)
         await RefusedAsync(before.Slots[0].Acceptor, Admin.WrongPassword, mayServe: true);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_login_that_loses_its_rights_fails_without_effect_and_serves_again_after_a_grant()
     {
         await StartAsync();
@@ -90,7 +90,7 @@ public abstract class LoginSuite(FailingServers servers) : FailureSuite(servers)
         await HasAsync(cluster.Slots[0].Acceptor, 1, "v");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_member_that_the_settings_lack_is_found_with_whichever_login_it_takes()
     {
         await StartThreeAsync();
@@ -101,7 +101,7 @@ public abstract class LoginSuite(FailingServers servers) : FailureSuite(servers)
         await HasAsync(cluster.Slots[2].Acceptor, 1, "old");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_data_source_is_asked_for_the_new_password_when_its_connections_are_lost()
     {
         await StartAsync();
@@ -115,7 +115,7 @@ public abstract class LoginSuite(FailingServers servers) : FailureSuite(servers)
         await AcceptAsync(cluster, 2, "w", 0);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Every_new_connection_of_a_data_source_is_verified()
     {
@@ -128,7 +128,7 @@ public abstract class LoginSuite(FailingServers servers) : FailureSuite(servers)
         await RefusedAsync(cluster.Slots[0].Acceptor, "restored or promoted");
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_write_inside_a_transaction_that_rolls_back_stays(bool byDataSource)
@@ -146,7 +146,7 @@ public abstract class LoginSuite(FailingServers servers) : FailureSuite(servers)
         await HasAsync((await OpenAsync()).Slots[0].Acceptor, 1, "v");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_replica_that_is_closed_leaves_no_session_behind()
     {
         await StartAsync();

@@ -13,7 +13,7 @@ namespace CasPaxos.AdoNet.Tests.Failures;
 [Trait("Category", "Timing")]
 public abstract class OutageSuite(FailingServers servers) : FailureSuite(servers)
 {
-    [SkippableFact]
+    [Fact]
     public async Task Asking_a_stopped_server_has_no_effect_once_its_connections_are_known_to_be_gone()
     {
         var acceptor = await StartAsync();
@@ -30,7 +30,7 @@ public abstract class OutageSuite(FailingServers servers) : FailureSuite(servers
         AssertEqual(new AcceptorReply.Accepted(B(3)), await AskAsync(acceptor, AcceptCall("a", B(3), "v3")));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task What_was_answered_before_a_kill_is_there_after_the_restart() // T-A1, T-A2
     {
         var acceptor = await StartAsync(patient: true);
@@ -46,7 +46,7 @@ public abstract class OutageSuite(FailingServers servers) : FailureSuite(servers
         AssertRefused(B(7), await AskAsync(acceptor, AcceptCall("empty", B(6, P2), "w")));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Killing_a_server_under_load_loses_nothing_that_was_answered()
     {
         var acceptor = await StartAsync(patient: true);
@@ -71,7 +71,7 @@ public abstract class OutageSuite(FailingServers servers) : FailureSuite(servers
         Assert.InRange(report.AcceptedBallot.Counter, Math.Max(answered, 20), answered + 1);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_paused_server_costs_a_bounded_wait_and_leaves_the_outcome_open()
     {
         var acceptor = await StartQuietAsync();
@@ -95,7 +95,7 @@ public abstract class OutageSuite(FailingServers servers) : FailureSuite(servers
         Assert.IsType<AcceptorReply.Report>(await AskAsync(acceptor, ReadCall("a")));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_statement_that_waits_too_long_is_rolled_back_and_says_so()
     {
         var acceptor = await StartAsync();
@@ -113,7 +113,7 @@ public abstract class OutageSuite(FailingServers servers) : FailureSuite(servers
         AssertEqual(new AcceptorReply.Accepted(B(2)), await AskAsync(acceptor, AcceptCall("a", B(2), "v2")));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_connection_cut_between_statement_and_reply_leaves_the_outcome_open_and_it_was_applied()
     {
         var acceptor = await StartQuietAsync();
@@ -129,7 +129,7 @@ public abstract class OutageSuite(FailingServers servers) : FailureSuite(servers
         AssertEqual(new AcceptorReply.Accepted(B(2)), await AskAsync(acceptor, AcceptCall("a", B(2), "v2")));
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(ProxyMode.BlackHole, true)]
     [InlineData(ProxyMode.LoseReplies, true)]
     [InlineData(ProxyMode.Refuse, false)]
@@ -148,7 +148,7 @@ public abstract class OutageSuite(FailingServers servers) : FailureSuite(servers
         AssertEqual(new AcceptorReply.Accepted(B(3)), await AskAsync(acceptor, AcceptCall("a", B(3), "v3")));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_caller_that_stops_waiting_gets_its_cancellation_and_the_acceptor_goes_on()
     {
         var acceptor = await StartQuietAsync(patient: true);
@@ -166,7 +166,7 @@ public abstract class OutageSuite(FailingServers servers) : FailureSuite(servers
         await HasAsync(acceptor, 2, "v2");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_acceptor_that_was_disposed_is_unavailable_and_nothing_was_sent()
     {
         var acceptor = await StartAsync();
@@ -175,7 +175,7 @@ public abstract class OutageSuite(FailingServers servers) : FailureSuite(servers
         Assert.False((await FailAsync(acceptor.ReadAsync("a"))).MayHaveTakenEffect);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_minority_down_at_the_start_is_verified_when_it_comes_back()
     {
         await StartThreeAsync();

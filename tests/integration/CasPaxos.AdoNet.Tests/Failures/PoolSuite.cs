@@ -10,7 +10,7 @@ namespace CasPaxos.AdoNet.Tests.Failures;
 /// <summary>A replica shares connections with the application, and with the other providers of its process.</summary>
 public abstract class PoolSuite(FailingServers servers) : FailureSuite(servers)
 {
-    [SkippableFact]
+    [Fact]
     public async Task A_pool_that_does_not_reset_its_sessions_gets_them_back_as_they_were()
     {
         var pool = await CreatePoolAsync();
@@ -24,7 +24,7 @@ public abstract class PoolSuite(FailingServers servers) : FailureSuite(servers)
         Assert.Equal(before, await RunAsync(pool, Admin.ReadSession));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_idle_replica_returns_its_connections_to_the_pool_of_the_application()
     {
         var pool = await CreatePoolAsync();
@@ -36,7 +36,7 @@ public abstract class PoolSuite(FailingServers servers) : FailureSuite(servers)
         await HasAsync(acceptor, 1, "v1");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_provider_that_waits_for_a_lock_does_not_take_the_connection_of_another()
     {
         await StartOneAsync();

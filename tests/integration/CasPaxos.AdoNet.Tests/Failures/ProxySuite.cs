@@ -13,7 +13,7 @@ public abstract class ProxySuite(FailingServers servers) : FailureSuite(servers)
 {
     private const string OtherServer = "leads to another server now";
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("SET GLOBAL server_id = @@server_id + 1000", "SET GLOBAL server_id = @@server_id - 1000")]
     [InlineData("SET GLOBAL read_only = 1", "SET GLOBAL read_only = 0")]
     [InlineData("SET GLOBAL innodb_flush_log_at_trx_commit = 2", "SET GLOBAL innodb_flush_log_at_trx_commit = 1")]
@@ -46,7 +46,7 @@ public abstract class ProxySuite(FailingServers servers) : FailureSuite(servers)
         await HasAsync(processes[0].AcceptorOf(), 1, "v1");
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task An_old_copy_with_the_same_identity_does_not_serve_behind_a_proxy_that_keeps_sessions()
     {
@@ -68,7 +68,7 @@ public abstract class ProxySuite(FailingServers servers) : FailureSuite(servers)
         Assert.NotEqual(0, proxy.Resumed);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_new_session_on_the_same_server_is_used_only_if_it_has_our_settings(bool keepsSettings)
@@ -88,7 +88,7 @@ public abstract class ProxySuite(FailingServers servers) : FailureSuite(servers)
         await (keepsSettings ? HasAsync(acceptor, 2, "w") : HasAsync(acceptor, 1, "v1"));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task The_ids_that_an_application_draws_do_not_look_like_a_restart()
     {
         var acceptor = (await StartOneAsync()).AcceptorOf();

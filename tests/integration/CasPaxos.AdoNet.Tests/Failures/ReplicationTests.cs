@@ -12,13 +12,13 @@ namespace CasPaxos.AdoNet.Tests.Failures;
 [Trait("Category", "Slow")]
 public sealed class ReplicationTests
 {
-    [SkippableTheory]
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_standby_gets_the_same_tables_in_every_format_of_the_binary_log(bool isMySql)
     {
         var missing = isMySql ? MariaDbServer.MySqlSkipReason : MariaDbServer.SkipReason;
-        Skip.If(missing is not null, missing);
+        Skip.For(missing);
         await using var scope = new TestScope();
         Func<string[], Task<MariaDbServer>> startAsync =
             isMySql ? MariaDbServer.StartMySqlAsync : MariaDbServer.StartAsync;
@@ -45,13 +45,13 @@ public sealed class ReplicationTests
         Assert.DoesNotContain("unsafe", primary.ReadLog(), StringComparison.OrdinalIgnoreCase);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Readers_of_the_change_log_write_nothing_into_a_binary_log_of_statements(bool isMySql)
     {
         var missing = isMySql ? MariaDbServer.MySqlSkipReason : MariaDbServer.SkipReason;
-        Skip.If(missing is not null, missing);
+        Skip.For(missing);
         await using var scope = new TestScope();
         string[] settings = ["--log-bin=binary", "--sync-binlog=1", "--binlog-format=MIXED"];
         var server = scope.AddServer(

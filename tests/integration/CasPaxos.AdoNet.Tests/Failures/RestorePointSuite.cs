@@ -24,7 +24,7 @@ public abstract class RestorePointSuite(FailingServers servers) : FailureSuite(s
     private RegisterClient _registers = null!;
     private ChainStore _store = null!;
 
-    [SkippableFact]
+    [Fact]
     public async Task Increments_have_changes_deletions_and_large_values_and_end_when_the_log_is_turned_off()
     {
         await using var keeper = await StartAsync();
@@ -52,7 +52,7 @@ public abstract class RestorePointSuite(FailingServers servers) : FailureSuite(s
         Assert.Contains(_warnings, static text => text.Contains("restore points follow BackupInterval"));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task The_logs_are_switched_although_a_transaction_outlasts_the_first_attempt()
     {
         await (await StartAsync()).DisposeAsync();
@@ -68,7 +68,7 @@ public abstract class RestorePointSuite(FailingServers servers) : FailureSuite(s
         Assert.All(await switching, log => Assert.Equal((ChangeLogState.Off, null), (log.State, log.Problem)));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task One_log_of_three_causes_no_further_bases()
     {
         await using var keeper = await StartAsync();
@@ -84,7 +84,7 @@ public abstract class RestorePointSuite(FailingServers servers) : FailureSuite(s
         Assert.DoesNotContain(_warnings, static text => text.Contains("Too few replicas"));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task With_two_logs_of_three_an_outage_of_one_causes_one_base_and_increments_return_with_it()
     {
         await using var keeper = await StartAsync();
@@ -107,7 +107,7 @@ public abstract class RestorePointSuite(FailingServers servers) : FailureSuite(s
         Assert.Equal(_acknowledged, await RestoreAsync(await StepAsync(keeper)));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Under_load_each_restore_point_has_what_was_acknowledged_although_servers_restart()
     {
@@ -140,7 +140,7 @@ public abstract class RestorePointSuite(FailingServers servers) : FailureSuite(s
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_follower_reads_only_the_changes_while_the_log_is_on_and_compares_again_without_it()
     {
         await (await StartAsync()).DisposeAsync();

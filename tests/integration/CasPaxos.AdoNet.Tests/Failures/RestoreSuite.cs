@@ -13,7 +13,7 @@ public abstract class RestoreSuite(FailingServers servers) : FailureSuite(server
 {
     private const string Restored = "restored to an earlier state";
 
-    [SkippableFact]
+    [Fact]
     public async Task A_dump_that_is_loaded_into_the_running_server_ends_the_replica()
     {
         var cluster = await StartThreeAsync();
@@ -29,7 +29,7 @@ public abstract class RestoreSuite(FailingServers servers) : FailureSuite(server
         await RefusedAsync(First(await OpenAsync()), "lost promises");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_database_that_was_wiped_or_initialised_again_is_not_taken_for_the_replica_that_it_was()
     {
         var acceptor = First(await StartOneAsync());
@@ -45,7 +45,7 @@ public abstract class RestoreSuite(FailingServers servers) : FailureSuite(server
         }
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_backup_that_is_started_in_place_of_the_original_refuses_and_the_original_may_return()
     {
@@ -72,7 +72,7 @@ public abstract class RestoreSuite(FailingServers servers) : FailureSuite(server
         await HasAsync(First(cluster), 2, "new");
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_backup_that_was_let_in_by_a_replica_that_knew_nothing_is_ended_when_another_one_returns()
     {
@@ -101,7 +101,7 @@ public abstract class RestoreSuite(FailingServers servers) : FailureSuite(server
         await RefusedAsync(First(cluster), "another copy of it has served");
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_replica_on_an_unsafe_server_still_exposes_an_old_copy()
     {
@@ -118,7 +118,7 @@ public abstract class RestoreSuite(FailingServers servers) : FailureSuite(server
         });
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Servers_that_were_killed_together_serve_again_by_themselves()
     {
@@ -130,7 +130,7 @@ public abstract class RestoreSuite(FailingServers servers) : FailureSuite(server
         await Task.WhenAll(cluster.Slots.Select(slot => HasAsync(slot.Acceptor, 1, "old")));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Two_of_three_serve_after_a_restart_of_all_when_the_third_is_gone_for_good()
     {
@@ -145,7 +145,7 @@ public abstract class RestoreSuite(FailingServers servers) : FailureSuite(server
         await AcceptAsync(cluster, 2, "w", 0, 2);
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_restarted_replica_serves_while_another_one_hangs()
     {
@@ -158,7 +158,7 @@ public abstract class RestoreSuite(FailingServers servers) : FailureSuite(server
         await HasAsync(First(cluster), 1, "old");
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_promoted_standby_does_not_serve_even_if_it_has_every_mark()
     {
@@ -170,7 +170,7 @@ public abstract class RestoreSuite(FailingServers servers) : FailureSuite(server
         await ProblemAsync(cluster, "caspaxos cluster refill");
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Marks_that_cannot_be_raised_show_in_the_status_until_they_can()
     {

@@ -9,7 +9,7 @@ namespace CasPaxos.AdoNet.Tests.Failures;
 /// <summary>A server that could lose commits, or takes none, is one failed replica.</summary>
 public abstract class SettingSuite(FailingServers servers) : FailureSuite(servers)
 {
-    [SkippableFact]
+    [Fact]
     public async Task An_unsafe_setting_stops_a_running_replica_and_an_init_until_it_is_corrected()
     {
         var cluster = await StartOneAsync();
@@ -33,7 +33,7 @@ public abstract class SettingSuite(FailingServers servers) : FailureSuite(server
         await HasAsync(acceptor, 1, "v1");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task One_unsafe_server_of_three_is_one_failed_replica_for_a_process_that_starts()
     {
         await StartThreeAsync();
@@ -51,7 +51,7 @@ public abstract class SettingSuite(FailingServers servers) : FailureSuite(server
         await HasAsync(cluster.Slots[0].Acceptor, 1, "old");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_init_names_a_read_only_database_before_it_writes_to_any()
     {
         await CreateDatabaseAsync();
@@ -66,7 +66,7 @@ public abstract class SettingSuite(FailingServers servers) : FailureSuite(server
         Assert.Equal(2, (await Replicas.InitializeAsync(both)).Slots); // Without Resume, so the first one was empty.
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_read_only_replica_takes_no_write_says_why_and_serves_again_afterwards()
     {
         await StartThreeAsync();
@@ -86,7 +86,7 @@ public abstract class SettingSuite(FailingServers servers) : FailureSuite(server
         await AcceptAsync(cluster, 2, "w", 0);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_read_only_database_is_not_refilled_even_by_its_superuser()
     {
         var cluster = await StartThreeAsync();
@@ -103,7 +103,7 @@ public abstract class SettingSuite(FailingServers servers) : FailureSuite(server
         Assert.Equal((0, 1), (await Admin.CountFormerAsync(Database), await Admin.CountRegistersAsync(Database, "a")));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_table_that_cannot_grow_shows_in_the_status_although_small_writes_succeed()
     {
         var cluster = await StartOneAsync();
@@ -116,7 +116,7 @@ public abstract class SettingSuite(FailingServers servers) : FailureSuite(server
         Assert.Contains("no room", status.Warning);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_replica_that_answers_reads_and_cannot_write_is_not_well()
     {
         var cluster = await StartOneAsync();

@@ -7,7 +7,7 @@ namespace CasPaxos.AdoNet.Tests.Failures;
 /// <summary>The way to the server is encrypted, or long.</summary>
 public abstract class WaySuite(FailingServers servers) : FailureSuite(servers)
 {
-    [SkippableFact]
+    [Fact]
     public async Task A_trusted_certificate_is_taken_and_another_one_is_named_with_its_remedy()
     {
         await CreateDatabaseAsync();
@@ -29,7 +29,7 @@ public abstract class WaySuite(FailingServers servers) : FailureSuite(servers)
     }
 
     /// <summary>The manual tells such a process to allow more time in its connection string.</summary>
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Timing")]
     public async Task A_server_that_is_160_ms_away_is_reached_with_the_default_limits()
     {

@@ -9,11 +9,11 @@ namespace CasPaxos.Client.Tests;
 /// </summary>
 public sealed class ReleasedTranscriptTests
 {
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Each_difference_from_the_last_release_has_a_reason()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var before = await Transcript.RecordAsync(Baseline.Releases.First().Commit);
         var today = await Transcript.RecordAsync(commit: null);
         var reasons = KnownDifference.All;

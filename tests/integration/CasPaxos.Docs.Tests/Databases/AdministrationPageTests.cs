@@ -10,7 +10,7 @@ namespace CasPaxos.Docs.Tests.Databases;
 [UnsupportedOSPlatform("windows")]
 public sealed class AdministrationPageTests
 {
-    [SkippableTheory]
+    [Theory]
     [InlineData(DatabaseProduct.MariaDb)]
     [InlineData(DatabaseProduct.Postgres)]
     public async Task The_operator_refills_a_replica_and_the_silos_login_uses_it(DatabaseProduct product)
@@ -38,7 +38,7 @@ public sealed class AdministrationPageTests
         Assert.Matches("Warning: the backup was made without replica 0.*127.0.0.1", backup);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(DatabaseProduct.MariaDb)]
     [InlineData(DatabaseProduct.Postgres)]
     public async Task A_dump_blocks_no_write(DatabaseProduct product)

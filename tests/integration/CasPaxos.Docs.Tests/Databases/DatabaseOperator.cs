@@ -25,7 +25,7 @@ internal sealed partial class DatabaseOperator(PageShell shell, DatabaseProduct 
     /// <summary>Starts servers with the two logins, and an empty database <c>shop</c>.</summary>
     public async Task StartAsync(int servers)
     {
-        Skip.If(DatabaseAdmin.SkipReasonOf(product) is not null, DatabaseAdmin.SkipReasonOf(product));
+        Skip.For(DatabaseAdmin.SkipReasonOf(product));
         Servers = await Task.WhenAll(Enumerable.Range(0, servers).Select(async _ =>
         {
             var server = shell.Scope.AddServer(await DatabaseAdmin.StartAsync(product));

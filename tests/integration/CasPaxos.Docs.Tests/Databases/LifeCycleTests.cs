@@ -5,7 +5,6 @@ using CasPaxos.Increments;
 using CasPaxos.Registers.Backups;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Testing;
-using Xunit.Abstractions;
 using static CasPaxos.Docs.Tests.Databases.DatabaseOperator;
 
 namespace CasPaxos.Docs.Tests.Databases;
@@ -32,7 +31,7 @@ public abstract partial class LifeCycleTests(DatabaseProduct product, ITestOutpu
 
     private string Secrets => _scope.PathOf("shop-admin");
 
-    [SkippableFact]
+    [Fact]
     public async Task No_acknowledged_write_is_lost_from_the_import_to_the_restore()
     {
         await using var shell = new PageShell();

@@ -7,7 +7,7 @@ namespace CasPaxos.Docs.Tests;
 /// <summary>Silos and applications as Windows programs, under Wine.</summary>
 [Collection(CommandTests.OneAtATime)]
 [Trait("Category", "Slow")]
-public sealed class WindowsClusterTests : IAsyncLifetime, IDisposable
+public sealed class WindowsClusterTests : IAsyncLifetime
 {
     private const string Count = "caspaxos sql \"select count(*) from registers where key like 'k%'\" --plain";
 
@@ -15,16 +15,14 @@ public sealed class WindowsClusterTests : IAsyncLifetime, IDisposable
 
     private WindowsMachine Machine => _nodes.Machine;
 
-    public Task InitializeAsync() => _nodes.InitializeAsync();
+    public ValueTask InitializeAsync() => _nodes.InitializeAsync();
 
-    public Task DisposeAsync() => _nodes.DisposeAsync();
+    public ValueTask DisposeAsync() => _nodes.DisposeAsync();
 
-    public void Dispose() => _nodes.Dispose();
-
-    [SkippableFact]
+    [Fact]
     public async Task A_cluster_keeps_its_data_through_kills_a_lost_disk_and_a_restore()
     {
-        Skip.If(WindowsMachine.SkipReason is not null, WindowsMachine.SkipReason);
+        Skip.For(WindowsMachine.SkipReason);
         await File.WriteAllTextAsync(Machine.PathOf("key"), $"{new string('7', 64)}\r\n", Encoding.Unicode);
         Machine.Variables["CasPaxos__ContinuousBackup"] = Machine.WindowsPathOf("chain");
         Machine.Variables["CasPaxos__ContinuousBackupInterval"] = "3s";
@@ -66,10 +64,10 @@ public sealed class WindowsClusterTests : IAsyncLifetime, IDisposable
         Assert.Equal("200", await CountAsync(node: 0));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_local_cluster_stops_in_order_keeps_its_data_and_ends_with_its_killed_command()
     {
-        Skip.If(WindowsMachine.SkipReason is not null, WindowsMachine.SkipReason);
+        Skip.For(WindowsMachine.SkipReason);
 
         // This is what a program gets for "my data\".
         await using var first = Machine.Start("exec silo local --data 'my data\"'");
@@ -94,10 +92,10 @@ public sealed class WindowsClusterTests : IAsyncLifetime, IDisposable
         Assert.Contains("is gone", await Machine.RunAsync("! caspaxos get greeting"));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_application_keeps_its_states_view_and_reminders_through_a_kill()
     {
-        Skip.If(WindowsMachine.SkipReason is not null, WindowsMachine.SkipReason);
+        Skip.For(WindowsMachine.SkipReason);
         ExampleCompiler.Emit(Application, Machine.PathOf("Example.dll"));
         await Machine.InstallAsync("app", Machine.PathOf("Example.dll"), host: GetType().Assembly.Location);
         var ports = _nodes.Scope.NextPorts(10);

@@ -22,7 +22,7 @@ public sealed class WindowsCommandTests(WindowsNodes nodes) : IClassFixture<Wind
 
         """;
 
-    [SkippableFact]
+    [Fact]
     public Task A_console_shows_and_reads_letters_that_its_code_page_lacks() => ExpectAsync(
         """
         mkfifo keys; console 'stty raw -echo; touch raw; caspaxos put typed --stdin' <keys >screen & exec 3>keys
@@ -33,7 +33,7 @@ public sealed class WindowsCommandTests(WindowsNodes nodes) : IClassFixture<Wind
         """,
         "Grüßeж жур жур");
 
-    [SkippableFact]
+    [Fact]
     public Task Backups_and_JSON_survive_the_redirection_of_PowerShell_5() => ExpectAsync(
         """
         convert() { sed 's/$/\r/' | iconv -f CP437 -t UTF-16; }
@@ -45,7 +45,7 @@ public sealed class WindowsCommandTests(WindowsNodes nodes) : IClassFixture<Wind
         """,
         """Grüße "value":"Gr\u00FC\u00DFe" """);
 
-    [SkippableFact]
+    [Fact]
     public Task Pipes_and_files_keep_each_byte_and_a_reader_that_has_gone_is_noticed() => ExpectAsync(
         """
         head -c 500000 /dev/urandom >bytes
@@ -55,7 +55,7 @@ public sealed class WindowsCommandTests(WindowsNodes nodes) : IClassFixture<Wind
         """,
         "141");
 
-    [SkippableFact]
+    [Fact]
     public Task A_printed_option_is_quoted_for_cmd() => ExpectAsync(
         """
         caspaxos put 'q/a "b" & %PATH% \' 1 >/dev/null; caspaxos put 'q/a "b" & %PATH% \ ' 2 >/dev/null
@@ -63,7 +63,7 @@ public sealed class WindowsCommandTests(WindowsNodes nodes) : IClassFixture<Wind
         """,
         """"--after "q/a ""b"" & "^%"PATH"^%" \\" """");
 
-    [SkippableFact]
+    [Fact]
     public Task A_path_that_Windows_cannot_have_is_refused_before_any_work() => ExpectAsync(
         """
         caspaxos backup 12:30.jsonl 2>said || echo $?; grep -o "has a ':'" said
@@ -71,7 +71,7 @@ public sealed class WindowsCommandTests(WindowsNodes nodes) : IClassFixture<Wind
         """,
         "1 has a ':' 1 Leave that backslash out");
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("kill -KILL $!", "137")]
     [InlineData("kill -STOP $!; await is_quiet; kill -CONT $!", "10")]
     [InlineData("caspaxos unlock job >/dev/null", "10")]
@@ -83,7 +83,7 @@ public sealed class WindowsCommandTests(WindowsNodes nodes) : IClassFixture<Wind
         """,
         code);
 
-    [SkippableFact]
+    [Fact]
     public Task A_script_is_found_by_its_name_gets_its_words_and_leaves_nothing_behind() => ExpectAsync(
         """
         printf '%s\r\n' '@echo off' 'echo %1 %CASPAXOS_FENCING_TOKEN:~-4%' 'call escape.cmd' 'exit 7' >report.cmd
@@ -92,7 +92,7 @@ public sealed class WindowsCommandTests(WindowsNodes nodes) : IClassFixture<Wind
         """,
         "\"a&b\" @run 7 left processes 127");
 
-    [SkippableFact]
+    [Fact]
     public Task Ctrl_C_ends_a_command_in_order() => ExpectAsync(
         """
         caspaxos elect leader me --duration 1000 >term & await '[ -s term ]'; kill -INT $!; wait $!
@@ -100,7 +100,7 @@ public sealed class WindowsCommandTests(WindowsNodes nodes) : IClassFixture<Wind
         """,
         "free");
 
-    [SkippableFact]
+    [Fact]
     public Task The_other_commands_succeed() => ExpectAsync(
         $$"""
         try() { caspaxos "$@" >said 2>&1 || { echo "$* has ended with $?"; cat said; }; }
@@ -119,7 +119,7 @@ public sealed class WindowsCommandTests(WindowsNodes nodes) : IClassFixture<Wind
 
     private async Task ExpectAsync(string script, string words)
     {
-        Skip.If(WindowsMachine.SkipReason is not null, WindowsMachine.SkipReason);
+        Skip.For(WindowsMachine.SkipReason);
         if (!nodes.Machine.Variables.ContainsKey("CASPAXOS_DIRECT"))
         {
             nodes.StartAll(1);

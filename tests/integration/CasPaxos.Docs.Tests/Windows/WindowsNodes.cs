@@ -4,7 +4,7 @@ using CasPaxos.Testing;
 namespace CasPaxos.Docs.Tests;
 
 /// <summary>A Windows machine with the commands <c>caspaxos</c> and <c>silo</c>, and its nodes.</summary>
-public sealed class WindowsNodes : IAsyncLifetime, IDisposable
+public sealed class WindowsNodes : IAsyncLifetime
 {
     private readonly Dictionary<int, LoggedProcess> _silos = [];
     private readonly int[] _ports;
@@ -21,7 +21,7 @@ public sealed class WindowsNodes : IAsyncLifetime, IDisposable
 
     public LoggedProcess this[int node] => _silos[node];
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (WindowsMachine.SkipReason is null)
         {
@@ -73,7 +73,9 @@ public sealed class WindowsNodes : IAsyncLifetime, IDisposable
 
     public Task KillAllAsync() => Task.WhenAll(_silos.Values.Select(static silo => silo.KillAsync()));
 
-    public Task DisposeAsync() => KillAllAsync();
-
-    public void Dispose() => Scope.Dispose();
+    public async ValueTask DisposeAsync()
+    {
+        await KillAllAsync();
+        Scope.Dispose();
+    }
 }

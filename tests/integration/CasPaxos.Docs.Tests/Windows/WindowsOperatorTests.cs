@@ -33,7 +33,7 @@ public sealed class WindowsOperatorTests : IDisposable
 
     public void Dispose() => _scope.Dispose();
 
-    [SkippableFact]
+    [Fact]
     public Task TLS_reaches_a_node_and_a_gateway_and_refuses_another_authority()
     {
         ExampleCompiler.EmitPlain(WineTls.StartupHook, _machine.PathOf("hook.dll"));
@@ -56,7 +56,7 @@ public sealed class WindowsOperatorTests : IDisposable
             """);
     }
 
-    [SkippableFact]
+    [Fact]
     public Task The_members_can_be_changed() => RunAsync(
         $$"""
         b=http://127.0.0.1:{{_scope.NextPorts(10)}} c=http://127.0.0.1:{{_scope.NextPorts(10)}}
@@ -76,7 +76,7 @@ public sealed class WindowsOperatorTests : IDisposable
         try 0 Grüße get ü
         """);
 
-    [SkippableFact]
+    [Fact]
     public Task Values_logs_and_fences_can_be_changed() => RunAsync(
         """
         node "$CASPAXOS_DIRECT" a; try 0 replica init; try 0 '' put ü Grü
@@ -90,10 +90,10 @@ public sealed class WindowsOperatorTests : IDisposable
         try 0 '' parts collect; try 0 '' parts resume
         """);
 
-    [SkippableFact]
+    [Fact]
     public async Task The_grains_of_an_application_can_be_managed_and_copied_to_PostgreSQL_and_back()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var server = await PostgresServer.StartAsync();
         await server.ExecuteAsync(
             await File.ReadAllTextAsync(Checkout.PathOf("sql", "orleans-storage", "postgresql.sql")));
@@ -162,7 +162,7 @@ public sealed class WindowsOperatorTests : IDisposable
 
     private async Task RunAsync(string script)
     {
-        Skip.If(WindowsMachine.SkipReason is not null, WindowsMachine.SkipReason);
+        Skip.For(WindowsMachine.SkipReason);
         await _machine.InstallAsync("caspaxos", Path.Combine(AppContext.BaseDirectory, "caspaxos-cli.dll"));
         var variables = _machine.Variables;
         variables["bin"] = AppContext.BaseDirectory;

@@ -19,10 +19,10 @@ public sealed class WindowsTlsTests : IDisposable
 
     public void Dispose() => _scope.Dispose();
 
-    [SkippableFact]
+    [Fact]
     public async Task A_silo_serves_its_node_its_gateway_and_HTTP_with_TLS()
     {
-        Skip.If(WindowsMachine.Wine10SkipReason is not null, WindowsMachine.Wine10SkipReason);
+        Skip.For(WindowsMachine.Wine10SkipReason);
         await PrepareAsync();
         var (node, gateway, http) = ($"https://127.0.0.1:{_port}", _port + 2, _port + 3);
         var curl = $"curl -sf -m 60 --noproxy '*' --resolve silo:{http}:127.0.0.1 -H 'Host: localhost'";

@@ -24,9 +24,9 @@ public sealed class ChainTests : IAsyncLifetime
 
     private string Place => _folder.PathOf("place");
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await (_keeper?.DisposeAsync() ?? ValueTask.CompletedTask);
         await (_cluster?.DisposeAsync() ?? ValueTask.CompletedTask);
@@ -221,7 +221,7 @@ public sealed class ChainTests : IAsyncLifetime
         Assert.Equal(values, await RestoreAsync(folder.ChainOf(id)));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Databases_get_one_base_in_their_interval_and_another_if_that_is_damaged()
     {
         var values = await StartAsync("ppp");

@@ -57,7 +57,7 @@ internal sealed class CutCluster : IAsyncDisposable
 
     public static async Task<CutCluster> StartAsync(string kinds, long savedBytesMax = long.MaxValue)
     {
-        Skip.If(kinds != "nnn" && PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(kinds != "nnn" ? PostgresBinaries.SkipReason : null);
         var cluster = new CutCluster(kinds, savedBytesMax);
         foreach (var (slot, _) in kinds.Index().Where(static one => one.Item == 'p'))
         {

@@ -10,7 +10,7 @@ namespace CasPaxos.Grpc.Tests.Cuts;
 [Trait("Category", "Slow")]
 public sealed class CutFailureTests
 {
-    [SkippableTheory]
+    [Theory]
     [InlineData("nnn")]
     [InlineData("ppp")]
     public async Task A_third_store_stands_in_for_one_that_restarts_and_a_second_restart_ends_the_cut(string kinds)
@@ -39,7 +39,7 @@ public sealed class CutFailureTests
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_crash_of_the_database_server_ends_the_cut()
     {
         await using var cluster = await CutCluster.StartAsync("ppp");
@@ -88,7 +88,7 @@ public sealed class CutFailureTests
         Assert.Contains("and 3 of the 3 after it", joint.Message, StringComparison.Ordinal);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("nnn")]
     [InlineData("npp")]
     public async Task A_cut_during_a_change_of_the_members_keeps_its_moment_when_the_change_ends(string kinds)
@@ -105,7 +105,7 @@ public sealed class CutFailureTests
         Assert.Equal(expected, await CutCluster.ReadAsync(cut, limit: 7, after: new RegisterKey("a")));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task The_login_of_a_silo_takes_a_cut_and_in_an_older_database_learns_which_right_it_lacks()
     {
         await using var cluster = await CutCluster.StartAsync("ppp");
@@ -133,7 +133,7 @@ public sealed class CutFailureTests
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_damaged_copy_is_outvoted_and_two_make_the_register_unreadable()
     {
         await using var cluster = await CutCluster.StartAsync("ppp");

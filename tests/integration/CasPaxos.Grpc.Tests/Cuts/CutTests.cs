@@ -12,10 +12,10 @@ namespace CasPaxos.Grpc.Tests.Cuts;
 /// <summary>What a cut of real stores contains (rules 31 to 33).</summary>
 public sealed class CutTests
 {
-    [SkippableFact]
+    [Fact]
     public Task Two_dependent_writes_are_never_torn_on_nodes_beside_a_database() => CheckWriterAsync("nnp", 5, null);
 
-    [SkippableTheory]
+    [Theory]
     [Trait("Category", "Slow")]
     [InlineData("nnn", null)]
     [InlineData("ppp", null)]
@@ -24,7 +24,7 @@ public sealed class CutTests
     [InlineData("nnp", 1)]
     public Task Two_dependent_writes_are_never_torn(string kinds, int? down) => CheckWriterAsync(kinds, 20, down);
 
-    [SkippableTheory]
+    [Theory]
     [Trait("Category", "Slow")]
     [InlineData("nnn")]
     [InlineData("ppp")]
@@ -63,7 +63,7 @@ public sealed class CutTests
         }
     }
 
-    [SkippableTheory]
+    [Theory]
     [Trait("Category", "Slow")]
     [InlineData("nnn")]
     [InlineData("ppp")]
@@ -117,7 +117,7 @@ public sealed class CutTests
         }
     }
 
-    [SkippableTheory]
+    [Theory]
     [Trait("Category", "Slow")]
     [InlineData("nnn")]
     [InlineData("ppp")]

@@ -1,5 +1,4 @@
 using CasPaxos.Testing;
-using Xunit.Abstractions;
 using static CasPaxos.Logs.Tests.Logs.MemoryLogs;
 
 namespace CasPaxos.Logs.Tests.Logs;

@@ -42,11 +42,11 @@ public sealed class RealStoreTests
             cluster.GetActiveSilos().ElementAt(silo).ServiceProvider.GetRequiredService<IRegisterClient>();
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_log_on_PostgreSQL_survives_the_loss_of_one_server_after_another()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var postgres = await PostgresTestCluster.StartAsync(server: new() { InMemory = true });
         await using var logs = new LogClient(RegistersOf(postgres), SmallSegments);
         await AppendAsync(logs.GetLog("log"), postgres.Servers[2].KillAsync);
@@ -61,12 +61,12 @@ public sealed class RealStoreTests
         await Assert.ThrowsAsync<LogUnavailableException>(() => impatient.GetLog("log").AppendAsync(Batch("a")));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Ten_thousand_segments_are_read_and_trimmed()
     {
         const int Segments = 10_000;
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         await using var postgres = await PostgresTestCluster.StartAsync(slots: 1, server: new() { InMemory = true });
         var registers = RegistersOf(postgres);
         await using var logs = new LogClient(registers, SmallSegments);

@@ -8,7 +8,7 @@ public abstract class DirectoryContractTests(DirectoryDatabasesFixture databases
 {
     protected DirectoryDatabasesFixture Databases => databases;
 
-    [SkippableFact]
+    [Fact]
     public async Task An_address_is_found_as_it_was_registered_until_it_is_unregistered()
     {
         Make.Need();
@@ -31,7 +31,7 @@ public abstract class DirectoryContractTests(DirectoryDatabasesFixture databases
         Assert.Null(await directory.Lookup(Make.Grain("missing")));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Who_comes_first_stays_and_the_others_are_told_who_that_is()
     {
         Make.Need();
@@ -47,7 +47,7 @@ public abstract class DirectoryContractTests(DirectoryDatabasesFixture databases
         Assert.Equal(first, await directory.Lookup(first.GrainId));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_address_is_replaced_by_who_names_it()
     {
         Make.Need();
@@ -68,7 +68,7 @@ public abstract class DirectoryContractTests(DirectoryDatabasesFixture databases
         Assert.Equal(third, await directory.Lookup(first.GrainId));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_address_that_does_not_match_is_not_unregistered()
     {
         Make.Need();
@@ -92,7 +92,7 @@ public abstract class DirectoryContractTests(DirectoryDatabasesFixture databases
         await directory.Unregister(address);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_address_that_another_silo_has_made_is_unregistered_by_who_has_seen_an_older_one()
     {
         Make.Need();
@@ -117,7 +117,7 @@ public abstract class DirectoryContractTests(DirectoryDatabasesFixture databases
         Assert.Null(await there.Lookup(first.GrainId));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Of_silos_that_register_a_grain_at_once_one_wins_and_all_are_told_which()
     {
         Make.Need();
@@ -146,7 +146,7 @@ public abstract class DirectoryContractTests(DirectoryDatabasesFixture databases
         CasPaxosGrainDirectory Pick(int i) => i % 2 == 0 ? here : there;
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Other_clusters_services_and_directories_are_never_seen()
     {
         Make.Need();
@@ -167,7 +167,7 @@ public abstract class DirectoryContractTests(DirectoryDatabasesFixture databases
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_call_whose_caller_has_given_up_does_nothing()
     {
         Make.Need();
@@ -191,7 +191,7 @@ public abstract class DirectoryContractTests(DirectoryDatabasesFixture databases
         Assert.Null(await directory.Lookup(address.GrainId));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Entries_of_dead_silos_stay_until_their_grains_are_looked_for()
     {
         Make.Need();
@@ -204,7 +204,7 @@ public abstract class DirectoryContractTests(DirectoryDatabasesFixture databases
         Assert.Equal(address, await directory.Lookup(address.GrainId));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task An_address_without_silo_or_activation_is_not_registered()
     {
         Make.Need();
@@ -238,9 +238,9 @@ public sealed class DatabasesContractTests(DirectoryDatabasesFixture databases)
 {
     private readonly List<WrappedRegisters> _made = [];
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (var registers in _made)
         {

@@ -19,7 +19,7 @@ public sealed class DirectoryDatabasesFixture : IAsyncLifetime
 
     public PostgresTestCluster Postgres => _postgres!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (PostgresBinaries.SkipReason is null)
         {
@@ -27,7 +27,7 @@ public sealed class DirectoryDatabasesFixture : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_silo is not null)
         {
@@ -64,7 +64,7 @@ internal static class Make
 
     public static string Name() => $"cluster/{Guid.NewGuid():n}";
 
-    public static void Need() => Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+    public static void Need() => Skip.For(PostgresBinaries.SkipReason);
 
     public static Task<PostgresTestCluster> PostgresAsync() =>
         PostgresTestCluster.StartAsync(

@@ -8,7 +8,7 @@ namespace CasPaxos.Orleans.GrainDirectory.Tests;
 [Collection(DatabasesCollection.Name)]
 public sealed class DirectoryFailureTests(DirectoryDatabasesFixture databases)
 {
-    [SkippableTheory]
+    [Theory]
     [Trait("Category", "Slow")]
     [InlineData(true)]
     [InlineData(false)]
@@ -48,7 +48,7 @@ public sealed class DirectoryFailureTests(DirectoryDatabasesFixture databases)
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Registrations_whose_answers_are_lost_end_with_one_entry_that_all_were_told_of()
     {
         Make.Need();
@@ -76,7 +76,7 @@ public sealed class DirectoryFailureTests(DirectoryDatabasesFixture databases)
         }));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_registration_of_unknown_outcome_says_so_and_finds_its_own_entry_when_it_is_made_again()
     {
         Make.Need();

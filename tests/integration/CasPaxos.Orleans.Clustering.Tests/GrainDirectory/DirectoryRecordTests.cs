@@ -62,7 +62,7 @@ public sealed class DirectoryRecordTests(DirectoryDatabasesFixture databases)
         Assert.All(hashed, key => Assert.Matches("^directory/s/c/d/#[0-9a-f]{64}$", key));
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData("{\"format\":2}", "format 2")]
     [InlineData("nonsense", "no address of a grain")]
     [InlineData("{\"silo\":\"10.0.23.12:1000@5678\"}", "no address of a grain")]

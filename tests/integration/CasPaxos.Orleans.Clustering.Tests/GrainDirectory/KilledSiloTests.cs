@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using CasPaxos.Registers;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.GrainDirectory.Tests;
 
@@ -15,9 +14,9 @@ public sealed class KilledSiloTests(DirectoryDatabasesFixture databases, ITestOu
     private readonly List<SiloUnderTest> _silos = [];
     private string _cluster = "";
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (var silo in _silos)
         {
@@ -32,7 +31,7 @@ public sealed class KilledSiloTests(DirectoryDatabasesFixture databases, ITestOu
         _logs.Delete(recursive: true);
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Grains_of_a_killed_silo_come_back_once_and_every_silo_finds_them_there(bool passive)

@@ -17,7 +17,7 @@ internal static class SiloHost
     /// The port of the silo, the port of its gateway, its slot, the cluster, whether the directory has separate
     /// databases, and the databases.
     /// </param>
-    public static async Task Main(string[] arguments)
+    public static async Task<int> RunAsync(string[] arguments)
     {
         var builder = Host.CreateApplicationBuilder();
         builder.Logging.SetMinimumLevel(LogLevel.Warning);
@@ -37,6 +37,7 @@ internal static class SiloHost
             silo.Configure<SiloMessagingOptions>(options => options.ResponseTimeout = TimeSpan.FromSeconds(10));
         });
         await builder.Build().RunAsync();
+        return 0;
     }
 
     private static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);

@@ -9,7 +9,7 @@ namespace CasPaxos.Orleans.GrainDirectory.Tests;
 [Collection(DatabasesCollection.Name)]
 public sealed class SiloTests(DirectoryDatabasesFixture databases)
 {
-    [SkippableTheory]
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_grain_is_in_the_directory_while_it_is_active_and_its_deleted_entry_is_erased(bool passive)
@@ -49,7 +49,7 @@ public sealed class SiloTests(DirectoryDatabasesFixture databases)
         }
     }
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_lookup_of_a_silo_that_is_still_starting_waits_until_it_can_be_answered(bool passive)

@@ -20,7 +20,7 @@ public sealed class ReminderContractTests(RegisterDatabases databases) : IDispos
 
     public void Dispose() => _hosts.ForEach(host => host.Dispose());
 
-    [SkippableFact]
+    [Fact]
     public async Task A_reminder_is_read_back_as_it_was_written()
     {
         RegisterDatabases.Need();
@@ -42,7 +42,7 @@ public sealed class ReminderContractTests(RegisterDatabases databases) : IDispos
         Assert.Empty((await table.ReadRows(Grain("missing"))).Reminders);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_reminder_is_removed_by_its_latest_ETag_alone_and_no_ETag_comes_again()
     {
         RegisterDatabases.Need();
@@ -65,7 +65,7 @@ public sealed class ReminderContractTests(RegisterDatabases databases) : IDispos
         Assert.Equal(third, (await table.ReadRow(grain, name))!.ETag);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Concurrent_writes_of_several_silos_lose_no_reminder_and_share_no_ETag()
     {
         RegisterDatabases.Need();
@@ -89,7 +89,7 @@ public sealed class ReminderContractTests(RegisterDatabases databases) : IDispos
         Assert.Empty((await right.ReadRows(grain)).Reminders);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_range_of_the_ring_begins_behind_its_first_place_and_may_go_round()
     {
         RegisterDatabases.Need();
@@ -118,7 +118,7 @@ public sealed class ReminderContractTests(RegisterDatabases databases) : IDispos
         }
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_table_is_cleared_for_its_service_alone()
     {
         RegisterDatabases.Need();
@@ -135,7 +135,7 @@ public sealed class ReminderContractTests(RegisterDatabases databases) : IDispos
         Assert.Single((await other.ReadRows(0, 0)).Reminders);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Writes_whose_answers_are_lost_are_made_once()
     {
         RegisterDatabases.Need();
@@ -155,7 +155,7 @@ public sealed class ReminderContractTests(RegisterDatabases databases) : IDispos
         Assert.Empty((await table.ReadRows(0, 0)).Reminders);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_reminder_of_another_format_is_neither_read_nor_changed_and_stops_no_other()
     {
         RegisterDatabases.Need();
@@ -183,7 +183,7 @@ public sealed class ReminderContractTests(RegisterDatabases databases) : IDispos
     }
 
     // With such records, Orleans' reminder service would fail, or would remind a grain twice.
-    [SkippableFact]
+    [Fact]
     public async Task Records_that_are_no_reminder_of_their_key_are_left_out_and_named()
     {
         RegisterDatabases.Need();
@@ -219,7 +219,7 @@ public sealed class ReminderContractTests(RegisterDatabases databases) : IDispos
 
     // Each reminder has its own register. So the size limit of a register limits neither their number nor their total
     // size.
-    [SkippableFact]
+    [Fact]
     public async Task A_grain_may_have_thousands_of_reminders_and_long_names()
     {
         RegisterDatabases.Need();
@@ -237,7 +237,7 @@ public sealed class ReminderContractTests(RegisterDatabases databases) : IDispos
     }
 
     // Silos load their reminders in this way, and load them again whenever the cluster changes.
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Ranges_are_scanned_and_not_read_row_by_row_however_many_are_asked_for_at_once()
     {

@@ -48,7 +48,7 @@ public sealed class RemindedGrain : Grain, IRemindedGrain, IRemindable
 [Trait("Category", "Slow")]
 public sealed class ReminderSiloTests(RegisterDatabases databases)
 {
-    [SkippableTheory]
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_grain_is_reminded_also_by_a_silo_that_starts_later(bool passive)

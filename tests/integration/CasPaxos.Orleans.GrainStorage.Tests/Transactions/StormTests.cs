@@ -1,6 +1,5 @@
 using System.Globalization;
 using Orleans.Configuration;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.GrainStorage.Tests.Transactions;
 

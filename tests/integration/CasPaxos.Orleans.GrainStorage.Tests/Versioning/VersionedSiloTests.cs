@@ -10,7 +10,7 @@ public sealed class VersionedSiloTests(SharedDatabases databases)
 {
     private readonly GrainId _grain = Storages.NewGrain();
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_listed_state_is_upgraded_and_gets_its_version_with_the_next_write()
     {
@@ -29,7 +29,7 @@ public sealed class VersionedSiloTests(SharedDatabases databases)
         Assert.Equal((1, 2, 3000, state.ETag), (old.StoredVersion, now.StoredVersion, now.State.Weight, now.ETag));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task The_source_of_a_move_gets_no_class_with_a_version()
     {

@@ -1,5 +1,4 @@
 using CasPaxos.Simulation;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.Journals.Tests.Outboxes;
 

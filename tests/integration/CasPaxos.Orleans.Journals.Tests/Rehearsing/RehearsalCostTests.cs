@@ -2,7 +2,6 @@ using System.Diagnostics;
 using CasPaxos.Orleans.Rehearsing;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Testing;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.Journals.Tests.Rehearsing;
 

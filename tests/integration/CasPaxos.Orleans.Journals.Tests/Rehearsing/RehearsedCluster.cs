@@ -56,7 +56,7 @@ public sealed class RehearsedCluster : IAsyncLifetime
         })
         .Build();
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await File.WriteAllTextAsync(PathOf("keys"), _secret);
         Candidate = Build();
@@ -76,7 +76,7 @@ public sealed class RehearsedCluster : IAsyncLifetime
         await BackUpAsync("listing", BackupMode.Listing);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await Running.StopAsync();
         Running.Dispose();

@@ -21,7 +21,7 @@ public sealed class SharedNode : IAsyncLifetime
 
     public string Address { get; } = $"http://127.0.0.1:{FreePorts.Next()}";
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _node = Build(Address, OwnId, OwnId, silo => silo.Configure<CasPaxosClusterOptions>(options =>
         {
@@ -32,7 +32,7 @@ public sealed class SharedNode : IAsyncLifetime
         await _node.StartAsync();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _node.StopAsync();
         _node.Dispose();

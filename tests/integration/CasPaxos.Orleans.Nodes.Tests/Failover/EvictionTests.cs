@@ -2,15 +2,12 @@ using System.Diagnostics;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.Nodes.Tests.Failover;
 
 /// <summary>Processes with default settings are killed, paused and put behind firewalls.</summary>
 [Trait("Category", "Slow")]
-#pragma warning disable CA1001 // xunit disposes it through IAsyncLifetime.
 public sealed class EvictionTests(ITestOutputHelper output) : IAsyncLifetime
-#pragma warning restore CA1001
 {
     private const string Evicted = "is evicted.";
     private const string Reset = "-j REJECT --reject-with tcp-reset";
@@ -21,9 +18,9 @@ public sealed class EvictionTests(ITestOutputHelper output) : IAsyncLifetime
     private string[] Decisions => [.. _cluster.Silos.SelectMany(static silo => silo.ReadLog().Split('\n'))
         .Where(static line => line.Contains("EvictionGuard[", StringComparison.Ordinal))];
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_cluster is not null)
         {
@@ -34,7 +31,7 @@ public sealed class EvictionTests(ITestOutputHelper output) : IAsyncLifetime
         await (_network?.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task Pauses_and_partial_refusals_evict_nobody_and_a_total_refusal_loses_no_write()
     {
         await StartInNetworkAsync();
@@ -72,7 +69,7 @@ public sealed class EvictionTests(ITestOutputHelper output) : IAsyncLifetime
         await Task.WhenAll(notes.Select(static note => ReadsAsync(note, "after")));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_crashed_silo_goes_at_once_a_needed_one_stays_and_two_return_at_new_addresses()
     {
         await StartInNetworkAsync();
@@ -94,7 +91,7 @@ public sealed class EvictionTests(ITestOutputHelper output) : IAsyncLifetime
         await WaitForAsync(1, $"{Evicted} A new process has");
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_silo_whose_port_stays_cut_goes_although_its_node_answers()
     {
         await StartInNetworkAsync();
@@ -166,7 +163,7 @@ public sealed class EvictionTests(ITestOutputHelper output) : IAsyncLifetime
     private async Task StartInNetworkAsync()
     {
         var skipReason = File.Exists("/usr/sbin/iptables") ? await SiloNetwork.SkipReasonAsync() : "It needs iptables.";
-        Skip.If(skipReason is not null, skipReason);
+        Skip.For(skipReason);
         _network = await SiloNetwork.CreateAsync(3);
         _cluster = await NodeCluster.StartAsync(network: _network);
         await Task.Delay(TimeSpan.FromSeconds(3)); // The manifests arrive.

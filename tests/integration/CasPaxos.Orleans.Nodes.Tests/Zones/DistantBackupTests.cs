@@ -3,21 +3,20 @@ using CasPaxos.Registers;
 using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Testing;
-using Xunit.Abstractions;
 
 namespace CasPaxos.Orleans.Nodes.Tests.Zones;
 
 /// <summary>The limit of a hold follows the distance, with default settings (rule 31).</summary>
 public sealed class DistantBackupTests(ITestOutputHelper output)
 {
-    [SkippableTheory]
+    [Theory]
     [Trait("Category", "Slow")]
     [InlineData(DatabaseProduct.MariaDb, 170)]
     [InlineData(DatabaseProduct.Postgres, 50)]
     [InlineData(DatabaseProduct.Postgres, 190)]
     public async Task A_backup_holds_a_distant_database_beside_a_writer(DatabaseProduct product, int trip)
     {
-        Skip.If(ReplicaServer.SkipReason is not null, ReplicaServer.SkipReason);
+        Skip.For(ReplicaServer.SkipReason);
         await using var scope = new TestScope();
         var server = scope.AddServer(await ReplicaServer.StartAsync(product));
         var proxy = scope.AddServer(new TcpProxy(server.Port) { Delay = TimeSpan.FromMilliseconds(trip / 2) });

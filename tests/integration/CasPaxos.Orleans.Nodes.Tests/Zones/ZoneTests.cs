@@ -118,11 +118,11 @@ public sealed class ZoneTests
         Assert.Contains(reason, await cluster.RefuseAsync(0));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Silos_and_clients_with_their_membership_in_a_database_keep_to_their_zones()
     {
-        Skip.If(MariaDbServer.SkipReason is not null, MariaDbServer.SkipReason);
+        Skip.For(MariaDbServer.SkipReason);
         await using var scope = new TestScope();
         var database = await scope.AddServer(await MariaDbServer.StartAsync()).CreateReplicaAsync("shop");
         foreach (var zone in (string[])["a", "b"])

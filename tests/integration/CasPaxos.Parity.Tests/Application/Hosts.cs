@@ -31,7 +31,11 @@ internal static class Hosts
 
     private const string Npgsql = "Npgsql";
 
-    public static Task Main(string[] arguments) => BuildSilo(arguments).RunAsync();
+    public static async Task<int> RunAsync(string[] arguments)
+    {
+        await BuildSilo(arguments).RunAsync();
+        return 0;
+    }
 
     public static IHost BuildSilo(string[] arguments)
     {

@@ -91,7 +91,7 @@ internal sealed class DatabaseProviders(TestScope scope, string[] databases) : I
 
     public static async Task<IProviders> StartAsync()
     {
-        Skip.If(ReplicaServer.SkipReason is not null, ReplicaServer.SkipReason);
+        Skip.For(ReplicaServer.SkipReason);
         var scope = new TestScope("parity");
         var servers = await ReplicaServer.StartAllAsync(scope, ReplicaServer.InstalledProducts);
         return new DatabaseProviders(scope, [.. servers.Select(server => server.ConnectionString)]);
@@ -121,7 +121,7 @@ internal sealed class AdoNetProviders(PostgresServer server) : IProviders
 
     public static async Task<IProviders> StartAsync()
     {
-        Skip.If(PostgresBinaries.SkipReason is not null, PostgresBinaries.SkipReason);
+        Skip.For(PostgresBinaries.SkipReason);
         var server = await PostgresServer.StartAsync(new PostgresServerOptions { InMemory = true });
         foreach (var script in Scripts)
         {

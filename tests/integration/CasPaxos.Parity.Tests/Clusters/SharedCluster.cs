@@ -9,9 +9,9 @@ public abstract class SharedCluster(Func<Task<IProviders>> providers, int silos 
 
     public virtual Task<Cluster> GetAsync() => _cluster.Value;
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public virtual async Task DisposeAsync()
+    public virtual async ValueTask DisposeAsync()
     {
         if (_cluster is { IsValueCreated: true, Value.IsCompletedSuccessfully: true })
         {

@@ -34,7 +34,7 @@ public sealed class Teams : SharedCluster
     }
 
     /// <summary>Fails unless the last hand-over can end too. The suite would otherwise prove too little.</summary>
-    public override async Task DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
         try
         {

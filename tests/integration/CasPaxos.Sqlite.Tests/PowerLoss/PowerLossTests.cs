@@ -12,10 +12,10 @@ public sealed class PowerLossTests : IDisposable
 
     public void Dispose() => Directory.Delete(_root, recursive: true);
 
-    [SkippableFact]
+    [Fact]
     public async Task A_power_failure_during_or_after_the_creation_of_a_store_loses_nothing()
     {
-        Skip.If(DiskShim.SkipReason is not null, DiskShim.SkipReason);
+        Skip.For(DiskShim.SkipReason);
 
         using var run = await Recording.MakeAsync(_root, openings: 1, changesEach: 3);
 
@@ -26,11 +26,11 @@ public sealed class PowerLossTests : IDisposable
         }
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_power_failure_during_or_after_a_migration_loses_nothing()
     {
-        Skip.If(DiskShim.SkipReason is not null, DiskShim.SkipReason);
+        Skip.For(DiskShim.SkipReason);
         await using var stores = await TestStores.CreateAsync(inMemory: true);
         await (await FormatTests.MakeEarlierAsync(stores)).Image.WriteAsync();
 
@@ -40,11 +40,11 @@ public sealed class PowerLossTests : IDisposable
         Assert.NotNull(await run.FindLossAsync(failures: 600, unsynced: ".db"));
     }
 
-    [SkippableFact]
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_power_failure_while_the_log_begins_again_and_the_file_shrinks_loses_nothing()
     {
-        Skip.If(DiskShim.SkipReason is not null, DiskShim.SkipReason);
+        Skip.For(DiskShim.SkipReason);
 
         using var run = await Recording.MakeAsync(_root, openings: 4, changesEach: 100);
 
@@ -53,10 +53,10 @@ public sealed class PowerLossTests : IDisposable
         Assert.NotNull(await run.FindLossAsync(failures: 600, unsynced: ".db"));
     }
 
-    [SkippableFact]
+    [Fact]
     public async Task A_commit_syncs_the_log_without_its_times_so_that_the_journal_of_the_file_system_rests()
     {
-        Skip.If(DiskShim.SkipReason is not null, DiskShim.SkipReason);
+        Skip.For(DiskShim.SkipReason);
 
         using var run = await Recording.MakeAsync(_root, openings: 1, changesEach: 20);
 

@@ -8,12 +8,12 @@ public sealed class CloudDiskTests
 {
     private const int FileBytes = 4 << 20;
 
-    [SkippableTheory]
+    [Theory]
     [InlineData(64 << 20, 1)]
     [InlineData(1 << 20, 2)]
     public async Task It_reads_ahead_joins_writes_and_caches_what_fits(int cacheBytes, int passes)
     {
-        Skip.If(DiskShim.SkipReason is not null, DiskShim.SkipReason);
+        Skip.For(DiskShim.SkipReason);
         using var folder = new TemporaryFolder("caspaxos-cloud-");
         using var disk = await CloudDisk.CreateAsync();
         await File.WriteAllBytesAsync(folder.PathOf("old"), new byte[FileBytes]);

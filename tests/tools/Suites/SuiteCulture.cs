@@ -1,13 +1,14 @@
 using System.Runtime.CompilerServices;
+using CasPaxos.Testing.Cultures;
 
-namespace CasPaxos.Testing.Cultures;
+namespace CasPaxos.Testing.Suites;
 
 /// <summary>Runs a suite in its culture and time zone from <c>tests/cultures.txt</c>.</summary>
 internal static class SuiteCulture
 {
     private const string Variable = "CASPAXOS_CULTURE";
 
-#pragma warning disable CA2255 // A suite has no other entry point.
+#pragma warning disable CA2255 // xunit generates the entry point of most suites.
     [ModuleInitializer]
 #pragma warning restore CA2255
     internal static void Apply()
