@@ -5,7 +5,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-project=${1:-CasPaxos.Orleans.sln}
+project=${1:-Packages.slnf}
 scripts/build.sh "$project" -p:CasPaxosStamp=true
 rm -rf artifacts/packages
 dotnet pack "$project" -c Release --no-build -o artifacts/packages

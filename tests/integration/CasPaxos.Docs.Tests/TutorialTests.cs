@@ -14,8 +14,6 @@ public sealed partial class TutorialTests(ITestOutputHelper output)
 {
     internal const string Page = "docs/getting-started.md";
 
-    private const string Pack = "dotnet pack -c Release -o ~/caspaxos-feed";
-
     /// <summary>The ports of the page, without their last digits.</summary>
     private static readonly string[] Ports = ["127.0.0.1:707", "127.0.0.1:808", "SiloPort=1111", "GatewayPort=3000"];
 
@@ -47,7 +45,7 @@ public sealed partial class TutorialTests(ITestOutputHelper output)
             written => written, written => $"{written.TrimEnd([.. "0123456789"])}{shell.Scope.NextPorts(10) / 10}");
         var shop = Path.Combine(shell.Folder.FullName, "shop");
         var (blocks, seen) = (Manual.Named(manual).BlocksOf(Page), new List<string>());
-        Assert.Equal(Pack, blocks[0].Text);
+        Assert.Matches("^dotnet pack .*-o ~/caspaxos-feed$", blocks[0].Text); // The shell already has that feed.
 
         foreach (var block in blocks.Skip(1))
         {

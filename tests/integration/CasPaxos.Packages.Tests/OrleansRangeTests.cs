@@ -9,8 +9,6 @@ public sealed class OrleansRangeTests(PackageFeed feed) : IClassFixture<PackageF
     [Fact]
     public void Every_dependency_on_Orleans_ends_before_its_next_minor_version()
     {
-        Assert.SkipUnless(feed.HasOrleans, "Only CasPaxos.slnf is built, so there is no package for Orleans.");
-
         var ranges = feed.Packages.SelectMany(static package => RangesOf(package, "Microsoft.Orleans.")).ToList();
 
         Assert.NotEmpty(ranges);

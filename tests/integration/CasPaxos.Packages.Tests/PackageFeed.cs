@@ -19,10 +19,6 @@ public sealed class PackageFeed : IAsyncLifetime
     /// <summary>The files of the packages.</summary>
     public IReadOnlyList<string> Packages => _feed.Packages;
 
-    /// <summary>True if the packages for Orleans exist too.</summary>
-    public bool HasOrleans => Packages.Any(
-        package => Path.GetFileName(package).StartsWith("CasPaxos.Orleans.0", StringComparison.Ordinal));
-
     /// <summary>Packs the built projects.</summary>
     public async ValueTask InitializeAsync() => await _feed.PackAsync();
 

@@ -52,7 +52,6 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
     public async Task An_application_with_the_package_of_Orleans_runs_a_register()
     {
         Skip.For(PostgresBinaries.SkipReason);
-        Assert.SkipUnless(feed.HasOrleans, "Only CasPaxos.slnf is built, so there is no package for Orleans.");
         await using var postgres = await PostgresTestCluster.StartAsync();
 
         var printed = await feed.RunAsync(
@@ -65,7 +64,6 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
     [Trait("Category", "Slow")]
     public async Task An_application_backs_up_undoes_and_forgets_through_the_public_administration()
     {
-        Assert.SkipUnless(feed.HasOrleans, "Only CasPaxos.slnf is built, so there is no package for Orleans.");
         await using var scope = new TestScope();
 
         var printed = await feed.RunAsync("Admin", [PackageFeed.FreePort(), scope.PathOf()]);
@@ -94,7 +92,6 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
     [MemberData(nameof(EarlierReleases))]
     public async Task The_application_of_a_release_finds_what_it_has_stored(string release)
     {
-        Assert.SkipUnless(feed.HasOrleans, "Only CasPaxos.slnf is built, so there is no package for Orleans.");
         await using var scope = new TestScope();
         await using var archive = new GZipStream(
             File.OpenRead(Path.Combine(Samples, release, "application.tar.gz")), CompressionMode.Decompress);

@@ -142,7 +142,7 @@ public sealed class ReferenceTests
     }
 
     [Fact]
-    public void The_solution_and_its_filter_hold_every_project()
+    public void The_solution_holds_every_project_and_its_filter_those_that_ship()
     {
         var projects = Repository.Files("*.csproj").Select(Repository.Relative)
             .Where(project => !project.Contains("/Consumers/", StringComparison.Ordinal)) // Built by a test.
@@ -151,21 +151,13 @@ public sealed class ReferenceTests
         var solution = File.ReadLines(Path.Combine(Repository.Root, "CasPaxos.Orleans.sln"))
             .Where(line => line.Contains(".csproj", StringComparison.Ordinal))
             .Select(line => line.Split('"')[5].Replace('\\', '/')).ToHashSet();
-        using var filter = JsonDocument.Parse(File.ReadAllText(Path.Combine(Repository.Root, "CasPaxos.slnf")));
+        using var filter = JsonDocument.Parse(File.ReadAllText(Path.Combine(Repository.Root, "Packages.slnf")));
         var filtered = filter.RootElement.GetProperty("solution").GetProperty("projects").EnumerateArray()
             .Select(project => project.GetString()!.Replace('\\', '/')).ToHashSet();
 
         Assert.Equal(projects.Order(), solution.Order());
-        Assert.Equal(projects.Where(project => !NeedsOrleans(project)).Order(), filtered.Order());
-    }
-
-    /// <summary>True if the project refers to Orleans, directly or through another project.</summary>
-    private static bool NeedsOrleans(string project)
-    {
-        var references = References(Path.Combine(Repository.Root, project)).ToList();
-        return references.Exists(reference => reference.StartsWith("Microsoft.Orleans.", StringComparison.Ordinal))
-            || Repository.Files("*.csproj").Select(Repository.Relative)
-                .Any(other => references.Contains(Path.GetFileNameWithoutExtension(other)) && NeedsOrleans(other));
+        string[] shipped = ["src", "client", "silo", "templates", "compatibility"];
+        Assert.Equal(projects.Where(project => shipped.Contains(project.Split('/')[0])).Order(), filtered.Order());
     }
 
     private static IEnumerable<string> Projects(string folder) =>
