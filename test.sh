@@ -5,16 +5,16 @@ cd "$(dirname "${BASH_SOURCE[0]}")" || exit 1
 
 usage() {
     cat <<'END'
-Usage: ./test.sh [--fast | --all | --slow | --timing] [--quick | --no-build] [--resume] [--shard K/N] [SUITE...]
+Usage: ./test.sh [--fast | --all | --slow | --release | --timing] [--quick | --no-build] [--shard K/N] [SUITE...]
 
   (no option)  all tests that are not marked as slow, and a sample of seeds and mutants
   --fast       of those, only the unit tests and the simulations, which start no server
-  --all        also the slow tests, all mutants, the model and 10,000 seeds
+  --all        also the slow tests, the packages, the model, more seeds, and the mutants of changed files
   --slow       only what --all adds
-  --timing     the tests with limits on elapsed time, one after the other; needs an idle machine
+  --release    what only a release needs: Wine, Kubernetes, Aspire, the demos, the last release and all mutants
+  --timing     checks the limits on elapsed time, one test after the other; needs an idle machine
   --quick      builds without analyzers; the next build with them compiles everything again
   --no-build   uses the last build
-  --resume     leaves out the suites that have passed with the same binaries, programs, input files and options
   --shard K/N  divides the suites of the run into N parts of about the same time, and runs part K
   SUITE        builds and runs only this suite, by the name that a run prints, such as CasPaxos.Sqlite.Tests or mutants
 
@@ -36,14 +36,13 @@ refuse() {
 mode=default
 build=true
 quick=false
-resume=false
 shard=
 chosen=()
 while [ $# -gt 0 ]; do
     argument=$1
     shift
     case $argument in
-        --fast | --all | --slow | --timing)
+        --fast | --all | --slow | --release | --timing)
             [[ $mode == default || $mode == "${argument#--}" ]] || refuse "Choose either --$mode or $argument."
             mode=${argument#--}
             ;;
@@ -55,25 +54,25 @@ while [ $# -gt 0 ]; do
             ;;
         --quick) quick=true ;;
         --no-build) build=false ;;
-        --resume) resume=true ;;
         -h | --help) usage && exit ;;
         -*) refuse "There is no option $argument." ;;
         *) chosen+=("$(basename "$argument")") ;;
     esac
 done
 $build || ! $quick || refuse "Choose either --quick or --no-build."
-if [ -n "${CI:-}" ] && { $quick || $resume; }; then
-    refuse "CI is set, and such a run must check everything. Leave out --quick and --resume, or unset CI."
+if [ -n "${CI:-}" ] && $quick; then
+    refuse "CI is set, and such a run must check everything. Leave out --quick, or unset CI."
 fi
 
 fast=false
 [ "$mode" != fast ] || fast=true mode=default
-seeds=10000 limit=10800 jobs=$(nproc) filter='Category!=Campaign'
+seeds=10000 limit=10800 jobs=$(nproc) filter='Category!=Campaign&Category!=Release'
 unset CASPAXOS_TIMING
 case $mode in
     default) filter='Category!=Slow' seeds=500 limit=900 ;;
     slow) filter+='&Category=Slow' ;;
-    timing) filter='Category=Timing' && export CASPAXOS_TIMING=1 ;;
+    release) filter='Category=Release&Category!=Campaign' ;;
+    timing) filter='Category!=Slow|Category=Timing' && export CASPAXOS_TIMING=1 ;;
 esac
 [[ ${SEEDS:=$seeds} =~ ^[1-9][0-9]{0,9}$ ]] || refuse "SEEDS is '$SEEDS', but must be a whole number above 0."
 [[ ${JOBS:=$jobs} =~ ^[1-9][0-9]{0,9}$ ]] || refuse "JOBS is '$JOBS', but must be a whole number above 0."
@@ -85,9 +84,9 @@ solution=CasPaxos.Orleans.sln
 built=bin/Release/net11.0
 results=$PWD/artifacts/tests/$mode
 mkdir -p "$results"
+rm -f "$results/passed"
 scratch=$(mktemp -d)
 source scripts/test-jobs.sh
-source scripts/test-resume.sh
 trap 'end_jobs; rm -rf "$scratch"' EXIT
 
 # The suites of the solution.
@@ -137,11 +136,12 @@ folders+=([bank]=samples/Bank.Check [locks]=tests/tools/CasPaxos.Orleans.Chaos)
 folders+=([events]=tests/tools/CasPaxos.Orleans.Chaos [audit]=)
 case $mode in
     default)
-        programs=(bank audit) simulations=(mutants seeds client coordination weights)
+        programs=(audit) simulations=(mutants seeds client coordination weights)
         commands[mutants]+=" --sample"
         ;;
     all) programs=(locks events bank audit) simulations=("${every_simulation[@]}") ;;
-    slow) programs=(locks events) simulations=("${every_simulation[@]}") ;;
+    slow) programs=(locks events bank) simulations=("${every_simulation[@]}") ;;
+    release) programs=() simulations=(mutants) ;;
     timing) programs=() simulations=() ;;
 esac
 ! $fast || programs=()
@@ -158,6 +158,12 @@ if [ -n "$shard" ]; then
     [ "${shard#*/}" -le ${#chosen[@]} ] || refuse "--shard is $shard, but this run has only ${#chosen[@]} suites."
     part=$(scripts/test-shard.sh "$mode" "${shard%/*}" "${shard#*/}" "${chosen[@]}") || exit
     mapfile -t chosen <<<"$part"
+fi
+
+# scripts/release.sh asks which commit a whole run has passed.
+commit=
+if [[ $build == true && $quick == false && ${#chosen[@]} -eq 0 && -z $(git status --porcelain 2>&1) ]]; then
+    commit=$(git rev-parse HEAD)
 fi
 
 # Prints those of these names that the run includes.
@@ -193,13 +199,15 @@ install_programs() {
     else
         missing=true
     fi
-    if [[ $mode == all || $mode == slow ]]; then
+    if [[ $mode == all || $mode == slow || $mode == release ]]; then
         scripts/install.sh /usr/sbin/pgbouncer=pgbouncer /usr/sbin/nginx=nginx \
             /usr/sbin/iptables=iptables /usr/sbin/nft=nftables /usr/bin/vde_switch=vde-switch \
             /usr/bin/wirefilter=vde-wirefilter jq=jq curl=curl \
             promtool=prometheus "${CASPAXOS_CHROMIUM:-chromium}=chromium,fonts-liberation" || missing=true
         scripts/object-stores.sh || echo "The tests that need these servers will be skipped."
         scripts/mysql.sh || echo "The tests of MySQL will be skipped."
+    fi
+    if [ "$mode" = release ]; then
         scripts/kubernetes.sh || echo "The tests of Kubernetes will be skipped."
         { scripts/install.sh /usr/lib/wine/wine64=wine,wine64 /usr/bin/script=bsdutils && scripts/wine.sh; } ||
             missing=true
@@ -253,20 +261,19 @@ precompile() {
 run_suite() {
     local settings=(-noLogo -noColor -printMaxStringLength 300 -longRunning 300) # The last names a test that hangs.
     [ "$mode" != timing ] || settings+=(-parallelMode none)
-    local binaries=${folders[$1]}/$built
 
     # These suites mostly start silos, which end before optimized code repays its compilation. So .NET waits with
     # that until no new method has run for 5 s. The number is hexadecimal.
     if [[ $mode != timing && $1 =~ \.(Backups|Console|Docs|EndToEnd|Fault|Packages|Silo)\. ]]; then
         export DOTNET_TC_CallCountingDelayMs=1388
     fi
-    run "$1" "$binaries" dotnet "$binaries/$1.dll" -result-trx "$results/$1.trx" -filterVSTest "$filter" \
-        "${settings[@]}"
+    run "$1" dotnet "${folders[$1]}/$built/$1.dll" -result-trx "$results/$1.trx" \
+        -filterVSTest "$filter" "${settings[@]}"
 }
 
 run_program() {
     # shellcheck disable=SC2086 # The shell must split the command into words.
-    run "$1" "${folders[$1]:+${folders[$1]}/$built}" ${commands[$1]}
+    run "$1" ${commands[$1]}
 }
 
 source scripts/test-environment.sh
@@ -275,7 +282,6 @@ if $build; then
     prepare "restore and build" build_projects
     prepare "precompile" precompile
 fi
-take_inventory
 
 order=$(included "${suites[@]}" "${programs[@]}" | xargs -r scripts/test-shard.sh --order "$mode") ||
     { fail "the order of the suites" && finish; }
@@ -292,15 +298,15 @@ done
 wait
 
 for name in $(included "${suites[@]}"); do
-    ! has_run "$name" || count_suite "$name"
+    count_suite "$name"
 done
 for name in $(included "${programs[@]}" "${simulations[@]}"); do
-    ! has_run "$name" || count_program "$name"
+    count_program "$name"
 done
 if $fast; then
     left_out="The suites that start servers were left out. ./test.sh runs them."
 elif [ "$mode" = default ]; then
-    left_out="The tests that are marked as slow were left out, and so were the model, two campaigns, and most"
+    left_out="The tests that are marked as slow were left out, and so were the packages, the model, and most"
     left_out+=" seeds and mutants. ./test.sh --all runs them."
 fi
 finish

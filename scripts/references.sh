@@ -13,5 +13,5 @@ case $* in
     *) echo "Usage: scripts/references.sh [--no-build]" >&2 && exit 2 ;;
 esac
 
-CASPAXOS_WRITE_DOCS=1 dotnet test $tests/bin/Release/net11.0/CasPaxos.Docs.Tests.dll --filter ReferencePageTests
-CASPAXOS_WRITE_DOCS=1 dotnet test $tidy/bin/Release/net11.0/CasPaxos.Tidy.Tests.dll --filter The_tables_of_the_rules
+CASPAXOS_WRITE_DOCS=1 dotnet $tests/bin/Release/net11.0/CasPaxos.Docs.Tests.dll -class '*.ReferencePageTests'
+CASPAXOS_WRITE_DOCS=1 dotnet $tidy/bin/Release/net11.0/CasPaxos.Tidy.Tests.dll -method '*.The_tables_of_the_rules*'

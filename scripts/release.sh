@@ -5,7 +5,8 @@
 #
 # It ships the commit's API, saves its samples of stored data, and makes it the baseline of package validation and of
 # the upgrade campaigns. Its reference assemblies, manual and chart replace those of the release before. It needs the
-# repository's history, PostgreSQL, MariaDB and zip.
+# repository's history, PostgreSQL, MariaDB and zip, and ./test.sh must have passed on the commit with --all, --release
+# and --timing.
 #   WORK   a folder that keeps the build between runs; default: a temporary one
 #   BUILD  the command that builds a project in Release
 set -euo pipefail
@@ -21,6 +22,13 @@ if [ "$commit" = "$previous" ] || [ -d "$samples/$commit" ]; then
     echo "$commit is already released, and its samples must never be replaced." >&2
     exit 2
 fi
+
+for mode in all release timing; do
+    if [ "$(cat "artifacts/tests/$mode/passed" 2>/dev/null)" != "$whole" ]; then
+        echo "./test.sh --$mode has not passed on $commit here. Check that commit out, and run it." >&2
+        exit 2
+    fi
+done
 
 run=$(mktemp -d)
 trap 'rm -rf "$run"' EXIT

@@ -1,6 +1,7 @@
 # shellcheck shell=bash disable=SC2154
 # The part of test.sh that runs suites side by side and counts their results. It needs these variables: results (a
-# folder that lasts), scratch (a folder of this run), limit (seconds for one suite), resume and JOBS.
+# folder that lasts), scratch (a folder of this run), limit (seconds for one suite), commit (empty unless the run is a
+# whole one, of a clean checkout) and JOBS.
 
 passed=0
 failed=0
@@ -27,22 +28,13 @@ start() {
     running[$!]=1
 }
 
-# run NAME FOLDER COMMAND...: keeps the output, the exit status and the time of the command, and prints the time.
-# FOLDER has its binaries. A command without a folder asks the outside world, so its result is never used again.
+# run NAME COMMAND...: keeps the output, the exit status and the time of the command, and prints the time.
 run() {
-    local name=$1 folder=$2 command=("${@:3}") began=$SECONDS status note=
-    if $resume && has_passed "$name" "${command[@]}"; then
-        printf '%5d s  %s\n' "$(cat "$results/$name.seconds")" "$name" >>"$scratch/passed earlier"
-        return
-    fi
-
-    rm -rf "${results:?}/$name".{passed,trx,status,seconds,inputs}
-    mkdir "$results/$name.inputs"
-    echo "$folder" >"$results/$name.inputs/binaries"
+    local name=$1 began=$SECONDS status note=
+    rm -f "${results:?}/$name".{trx,status,seconds}
     times >"$scratch/$name.processor"
     # timeout makes a process group, and ends all of it: the silos and servers of the suite too.
-    CASPAXOS_INPUTS=$results/$name.inputs \
-        timeout --kill-after=20 "$limit" "${command[@]}" >"$results/$name.log" 2>&1 </dev/null &
+    timeout --kill-after=20 "$limit" "${@:2}" >"$results/$name.log" 2>&1 </dev/null &
     echo $! >"$scratch/$name.id"
     wait $!
     status=$?
@@ -50,7 +42,6 @@ run() {
     times >>"$scratch/$name.processor"
     echo "$status" >"$results/$name.status"
     echo $((SECONDS - began)) >"$results/$name.seconds"
-    [[ $status != 0 || -z $folder ]] || fingerprint "$name" "${command[@]}" >"$results/$name.passed"
     [[ $status == 0 || $name:$status == audit:3 ]] || note="  FAILED"
     printf '%5d s  %s (%d s of processor time)%s\n' $((SECONDS - began)) "$name" "$(processor_time "$name")" "$note" |
         tee -a "$scratch/times"
@@ -61,11 +52,6 @@ run() {
 processor_time() {
     tr -c '0-9\n' ' ' <"$scratch/$1.processor" |
         awk 'NR % 2 == 0 { used = 60 * ($1 + $4) + $2 + $5 - used } END { print used }'
-}
-
-# True unless --resume has left this suite out.
-has_run() {
-    ! grep -qs " s  $1\$" "$scratch/passed earlier"
 }
 
 # Ends what still runs when the script is interrupted. Ctrl-C does not reach the process groups of the suites.
@@ -80,7 +66,6 @@ end_jobs() {
 fail_whole() {
     local status
     status=$(cat "$results/$1.status")
-    rm -f "$results/$1.passed"
     if [ "$status" = 124 ]; then
         fail "$1 was ended after its time limit of $limit seconds (TIME_LIMIT). Its last output:"
     else
@@ -123,29 +108,30 @@ count_program() {
     esac
 }
 
-# Prints the tests that took longest, so that a slow test without its mark shows.
+# Prints the seconds of each test that took at least two, the slowest first.
 slowest_tests() {
     grep -sho '<UnitTestResult [^>]*' /dev/null "${reports[@]}" |
         sed -E 's/.* testName="([^"(]*)[^"]*".* duration="([0-9]+):([0-9]+):([0-9.]+)".*/\1 \2 \3 \4/' |
         awk '{ sum[$1] += $2 * 3600 + $3 * 60 + $4 } END { for (name in sum) printf "%5d s  %s\n", sum[name], name }' |
-        sort -rn | awk 'NR <= 20 && $1 >= 2'
+        sort -rn | awk '$1 >= 2'
 }
 
 # The failures come last, because readers of a long log look there first.
 finish() {
     local part
     printf '%5d s  in all\n' "$SECONDS" >>"$scratch/times"
-    slowest_tests >"$scratch/slowest"
+    slowest_tests >"$results/slowest.txt"
+    head -n 20 "$results/slowest.txt" >"$scratch/slowest"
     {
-        for part in slowest "passed earlier" times skipped failures; do
+        for part in slowest times skipped failures; do
             if [ -s "$scratch/$part" ]; then
                 echo "== $part"
                 cat "$scratch/$part"
             fi
         done
         [ -z "$left_out" ] || echo "$left_out"
-        [ ! -s "$scratch/passed earlier" ] || echo "The suites that passed earlier did not run, and are not counted."
         echo "$passed passed, $failed failed, $skipped skipped"
     } | tee "$results/summary.txt"
+    [[ $failed -gt 0 || -z $commit ]] || echo "$commit" >"$results/passed"
     exit $((failed > 0))
 }

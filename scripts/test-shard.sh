@@ -5,13 +5,14 @@
 #   scripts/test-shard.sh --order MODE SUITE... prints the suites in the order in which they should start
 #   scripts/test-shard.sh --record              takes the times of the last runs in artifacts/tests into that file
 #
-# MODE is the kind of the run: default, all, slow or timing.
+# MODE is the kind of the run: default, all, slow, release or timing.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 export LC_ALL=C # Every machine must divide in the same way.
 times=tests/times.txt
 
-usage='^(--record$|(--order (default|all|slow|timing)|(default|all|slow|timing)( [1-9][0-9]*){2}) .)'
+modes='(default|all|slow|release|timing)'
+usage="^(--record$|(--order $modes|$modes( [1-9][0-9]*){2}) .)"
 if [[ ! $* =~ $usage ]] || [[ $1 != --* && $2 -gt $3 ]]; then
     echo "'$*' is none of these calls. K must be from 1 to N." >&2
     sed -n '4,8s/^#//p' scripts/test-shard.sh >&2
@@ -20,7 +21,7 @@ fi
 
 if [ "$1" = --record ]; then
     lines=$(
-        for file in artifacts/tests/{default,slow,timing}/*.seconds; do
+        for file in artifacts/tests/{default,all,release,timing}/*.seconds; do
             [ ! -f "$file" ] || echo "$(basename "${file%/*}") $(basename "$file" .seconds) $(cat "$file")"
         done | cat - "$times" | awk '!seen[$1, $2]++' | sort
     )
@@ -29,12 +30,11 @@ if [ "$1" = --record ]; then
 fi
 
 # times_of MODE SUITE...: prints the seconds, the name, and whether the time is recorded (1) or guessed (0).
-# A suite without any recorded time counts as a minute.
+# A suite without a recorded time counts as a minute.
 times_of() {
-    printf '%s\n' "${@:2}" | awk -v mode="$1" '
-        FILENAME == "-" { print ($1 in seconds ? seconds[$1] : 60), $1, ($1 in recorded); next }
-        $1 == mode || (mode == "all" && $1 != "timing") { seconds[$2] += $3 }
-        $1 == (mode == "all" ? "slow" : mode) { recorded[$2] }' "$times" -
+    printf '%s\n' "${@:2}" | awk -v mode="${1/slow/all}" '
+        FILENAME == "-" { print ($1 in seconds ? seconds[$1] : 60), $1, ($1 in seconds); next }
+        $1 == mode { seconds[$2] = $3 }' "$times" -
 }
 
 # The short suites run last, so that no core is idle at the end. One without a recorded time may be long.

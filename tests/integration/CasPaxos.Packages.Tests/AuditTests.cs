@@ -28,7 +28,6 @@ public sealed class AuditTests : IDisposable
     }
 
     [Fact]
-    [Trait("Category", "Slow")]
     public async Task An_advisory_of_other_versions_is_no_finding()
     {
         await using var server = new AdvisoryServer(Advisory("xunit.v3.assert", severity: 3, versions: "(, 1.0.0)"));
@@ -40,7 +39,6 @@ public sealed class AuditTests : IDisposable
     }
 
     [Fact]
-    [Trait("Category", "Slow")]
     public async Task A_source_of_advisories_that_does_not_answer_is_told_in_one_line()
     {
         var (status, printed) = await AuditAsync($"http://127.0.0.1:{PackageFeed.FreePort()}/index.json");
@@ -51,7 +49,6 @@ public sealed class AuditTests : IDisposable
     }
 
     [Fact]
-    [Trait("Category", "Slow")]
     public async Task A_source_without_advisories_is_told_in_one_line()
     {
         await using var server = new AdvisoryServer(advisories: null);
@@ -64,7 +61,6 @@ public sealed class AuditTests : IDisposable
     }
 
     [Fact]
-    [Trait("Category", "Slow")]
     public async Task Package_sources_of_which_none_has_advisories_are_told_in_one_line()
     {
         await using var server = new AdvisoryServer(advisories: null);

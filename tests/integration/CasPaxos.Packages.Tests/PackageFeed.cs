@@ -3,6 +3,9 @@ using System.Net;
 using System.Net.Sockets;
 using CasPaxos.Testing;
 
+// These tests pack the libraries, or run the scripts of the build.
+[assembly: Trait("Category", "Slow")]
+
 namespace CasPaxos.Packages.Tests;
 
 /// <summary>One <see cref="LocalFeed"/> for all tests, and the applications in <c>Consumers</c>.</summary>

@@ -36,7 +36,6 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
     }
 
     [Fact]
-    [Trait("Category", "Slow")]
     public async Task An_application_with_the_package_of_PostgreSQL_runs_a_register()
     {
         Skip.For(PostgresBinaries.SkipReason);
@@ -48,7 +47,6 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
     }
 
     [Fact]
-    [Trait("Category", "Slow")]
     public async Task An_application_with_the_package_of_Orleans_runs_a_register()
     {
         Skip.For(PostgresBinaries.SkipReason);
@@ -61,7 +59,6 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
     }
 
     [Fact]
-    [Trait("Category", "Slow")]
     public async Task An_application_backs_up_undoes_and_forgets_through_the_public_administration()
     {
         await using var scope = new TestScope();
@@ -88,7 +85,6 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
         The_application_of_a_release_finds_what_it_has_stored(LatestRelease);
 
     [Theory]
-    [Trait("Category", "Slow")]
     [MemberData(nameof(EarlierReleases))]
     public async Task The_application_of_a_release_finds_what_it_has_stored(string release)
     {

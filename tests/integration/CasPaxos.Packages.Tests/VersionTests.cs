@@ -76,7 +76,6 @@ public sealed class VersionTests : IDisposable
     }
 
     [Fact]
-    [Trait("Category", "Slow")]
     public async Task An_application_whose_cache_has_the_old_packages_gets_the_new_ones()
     {
         var printed = await ShellAsync(

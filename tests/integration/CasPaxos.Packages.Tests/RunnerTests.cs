@@ -3,32 +3,30 @@ using CasPaxos.Testing;
 namespace CasPaxos.Packages.Tests;
 
 /// <summary>How <c>./test.sh</c> chooses suites, in a checkout whose two suites are shell scripts.</summary>
-public sealed class ResumeTests : IDisposable
+public sealed class RunnerTests : IDisposable
 {
     /// <summary>The function <c>run</c> prints the suites that have run, and the last line of the run.</summary>
     private const string SetUp =
         """
-        unset CI CASPAXOS_INPUTS SEEDS TIME_LIMIT
+        unset CI SEEDS TIME_LIMIT
         export PATH=$PWD/programs:$PATH JOBS=1 RAN=$PWD/ran
-        mkdir -p programs checkout/{scripts,docs,tests} checkout/{Code,Pages}/bin/Release/net11.0
+        mkdir -p programs checkout/{scripts,tests} checkout/{Code,Pages}/bin/Release/net11.0
         cat >programs/dotnet <<'END'
         #!/usr/bin/env bash
         [[ $1 == *.Tests.dll ]] || exit 0
         name=$(basename "$1" .dll)
         echo "${name%.Tests}" >>"$RAN"
         bash "$1" || exit
-        echo '<Counters total="1" executed="1" passed="1" failed="0" error="0" timeout="0" aborted="0" />' \
-            >"$(dirname "$CASPAXOS_INPUTS")/$name.trx"
+        echo '<Counters total="1" executed="1" passed="1" failed="0" error="0" timeout="0" aborted="0" />' >"$3"
         END
         cd checkout
-        cp "$runner" . && cp "$scripts"/{test-jobs,test-resume,test-shard,test-environment,failed-tests}.sh scripts
-        echo true | tee scripts/{install,postgres-available}.sh docs/page.md >/dev/null
+        cp "$runner" . && cp "$scripts"/{test-jobs,test-shard,test-environment,failed-tests}.sh scripts
+        echo true | tee scripts/{install,postgres-available}.sh >/dev/null
         chmod +x ../programs/dotnet scripts/*.sh
         touch tests/times.txt
         printf '"%s"\n' Code/Code.Tests.csproj Pages/Pages.Tests.csproj >CasPaxos.Orleans.sln
         code=Code/bin/Release/net11.0/Code.Tests.dll pages=Pages/bin/Release/net11.0/Pages.Tests.dll
-        echo true >$code
-        echo 'echo docs >"$CASPAXOS_INPUTS/1"' >$pages
+        echo true | tee $code >$pages
         run() {
             : >"$RAN"
             ./test.sh --no-build Code.Tests Pages.Tests "$@" >../output 2>&1 || true
@@ -41,62 +39,33 @@ public sealed class ResumeTests : IDisposable
     private const string PagesFirst = "[Pages Code] 2 passed, 0 failed, 0 skipped";
     private const string Code = "[Code] 1 passed, 0 failed, 0 skipped";
     private const string Pages = "[Pages] 1 passed, 0 failed, 0 skipped";
-    private const string Neither = "[] 0 passed, 0 failed, 0 skipped";
 
-    private readonly TemporaryFolder _folder = new("caspaxos-resume-");
+    private readonly TemporaryFolder _folder = new("caspaxos-runner-");
 
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public async Task A_suite_runs_again_only_if_something_that_it_depends_on_has_changed()
+    public async Task A_suite_that_ends_without_a_result_fails_the_run()
     {
-        var printed = await ShellAsync(
-            """
-            run --resume
-            run --resume
-            grep -A 2 '== passed earlier' artifacts/tests/default/summary.txt | grep -o '\w*\.Tests' | paste -sd ' '
-            echo more >>docs/page.md && run --resume
-            echo new >docs/new.md && run --resume
-            echo true >>$code && run --resume
-            echo true >>scripts/install.sh && run --resume
-            touch ../programs/psql && run --resume
-            CASPAXOS_SEED=7 run --resume
-            run --resume --timing
-            run
-            """);
+        var printed = await ShellAsync("run && echo false >$code && run");
 
-        Assert.Equal(
-            [Both, Neither, "Code.Tests Pages.Tests", Pages, Pages, Code, Both, Both, Both, Both, Both], printed);
+        Assert.Equal([Both, "[Code Pages] 1 passed, 1 failed, 0 skipped"], printed);
     }
 
     [Fact]
-    public async Task An_interrupted_run_continues_with_the_suite_that_had_not_ended()
+    public async Task A_release_needs_the_long_runs_of_its_commit()
     {
         var printed = await ShellAsync(
             """
-            echo '[ -e ../interrupted ] || { touch ../interrupted && sleep 600; }' >>$pages
-            ./test.sh --no-build Code.Tests Pages.Tests >../output 2>&1 &
-            until [ -e ../interrupted ]; do sleep 0.1; done
-            kill $! && { wait $! || true; } 2>/dev/null
-            run --resume
+            cp "$scripts/release.sh" scripts && touch Directory.Build.targets
+            git init -q && git -c user.name=test -c user.email=test@example.org commit -qm first --allow-empty
+            mkdir -p artifacts/tests/{all,release} && git rev-parse HEAD >artifacts/tests/all/passed
+            echo other >artifacts/tests/release/passed
+            scripts/release.sh HEAD 2>&1 || echo $?
             """);
 
-        Assert.Equal([Pages], printed);
-    }
-
-    [Fact]
-    public async Task Neither_a_failure_nor_an_edit_during_the_run_counts_as_passed()
-    {
-        var printed = await ShellAsync(
-            """
-            echo '[ ! -e ../broken ]' >>$code
-            echo '[ ! -e ../broken ] || echo edited >>docs/page.md' >>$pages
-            run
-            touch ../broken && run
-            rm ../broken && run --resume
-            """);
-
-        Assert.Equal([Both, "[Code Pages] 1 passed, 1 failed, 0 skipped", Both], printed);
+        Assert.StartsWith("./test.sh --release has not passed", printed[0], StringComparison.Ordinal);
+        Assert.Equal("2", printed[1]);
     }
 
     [Fact]
@@ -127,7 +96,7 @@ public sealed class ResumeTests : IDisposable
             """
             printf '%s\n' 'default Code.Tests 5' 'default Pages.Tests 9' >tests/times.txt && run
             echo 'default Code.Tests 500' >tests/times.txt && run
-            printf '%s\n' 'default a 9' 'slow a 1' 'default b 1' 'slow b 20' 'default c 2' >tests/times.txt
+            printf '%s\n' 'default a 9' 'all a 1' 'default b 1' 'all b 20' 'default c 2' >tests/times.txt
             scripts/test-shard.sh --order all a b c | paste -sd ' '
             """);
 
@@ -158,7 +127,7 @@ public sealed class ResumeTests : IDisposable
         var printed = await ShellAsync($"scripts/test-shard.sh {arguments} 2>&1 || echo $?");
 
         Assert.StartsWith($"'{arguments}' is none of these calls.", printed[0], StringComparison.Ordinal);
-        Assert.Contains("default, all, slow or timing", printed[^2], StringComparison.Ordinal);
+        Assert.Contains("default, all, slow, release or timing", printed[^2], StringComparison.Ordinal);
         Assert.Equal("2", printed[^1]);
     }
 
@@ -175,26 +144,13 @@ public sealed class ResumeTests : IDisposable
         Assert.Equal(["Code", "6 passed, 0 failed, 0 skipped"], printed); // With five simulations.
     }
 
-    [Theory]
-    [InlineData("--resume")]
-    [InlineData("--quick")]
-    public async Task CI_takes_no_shortcut(string option)
+    [Fact]
+    public async Task CI_takes_no_shortcut()
     {
-        var printed = await ShellAsync($"CI=true ./test.sh {option} || echo $?");
+        var printed = await ShellAsync("CI=true ./test.sh --quick || echo $?");
 
         Assert.StartsWith("CI is set", printed[0], StringComparison.Ordinal);
         Assert.Equal("2", printed[1]);
-    }
-
-    [Fact]
-    public void A_path_that_a_test_asks_for_is_noted_as_an_input()
-    {
-        var inputs = Environment.GetEnvironmentVariable("CASPAXOS_INPUTS");
-        Assert.SkipWhen(inputs is null, "Only ./test.sh notes inputs.");
-
-        Checkout.PathOf("sql", "..", "LICENSE");
-
-        Assert.Contains("LICENSE", File.ReadAllLines(Path.Combine(inputs!, $"{Environment.ProcessId}")));
     }
 
     private Task<string[]> ShellAsync(string script) => Shell.RunAsync(

@@ -1,6 +1,6 @@
 using Xunit.Runner.InProc.SystemConsole;
 
-namespace CasPaxos.Testing.Suites;
+namespace CasPaxos.Testing.Suites.Programs;
 
 /// <summary>
 /// Starts a suite whose tests also run it as a program, such as a silo to kill. The property <c>SuiteProgram</c> of its
