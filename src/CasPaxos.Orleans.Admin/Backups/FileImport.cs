@@ -70,13 +70,6 @@ internal static class FileImport
     /// <summary>Returns what an operator must know about an import that has ended.</summary>
     public static IEnumerable<string> ListWarnings(ImportSummary summary, ImportOptions options)
     {
-        if (options is { Prefix: not "", After: null }
-            && summary.Counts.All(static one => one.Key == ImportResult.Skipped || one.Value == 0))
-        {
-            yield return $"Warning: the file has nothing to import under '{ShellText.Escape(options.Prefix)}'. The " +
-                "keys of grain states begin with 'grains/', and those of logs with 'caspaxos/logs/'.";
-        }
-
         if (summary.Warning is { } warning)
         {
             yield return warning;

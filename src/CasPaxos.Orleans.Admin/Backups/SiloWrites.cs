@@ -28,6 +28,25 @@ internal sealed class SiloWrites : ISiloWrites
         }
     }
 
+    /// <summary>Orleans reads a shard of jobs only when it claims it, and stores its own copy from then on.</summary>
+    public string? FindObstacle(RegisterKey key, Snapshot present)
+    {
+        try
+        {
+            return StoredKinds.JobShards.Has(key.Text)
+                && LogRootFormat.Decode(present.Payload).Metadata
+                    .GetValueOrDefault(OrleansInternals.Jobs.OwnerProperty) is [_, ..] owner
+                ? $"Warning: the durable jobs that a silo such as {ShellText.Escape(owner)} has loaded are not " +
+                    "imported, and count as conflicts. Stop the silos that run jobs, and repeat the command. If " +
+                    "they have crashed, import with --accept-loss."
+                : null;
+        }
+        catch (Exception unknown) when (unknown is FormatException or InvalidDataException)
+        {
+            return null; // No silo can run a damaged shard.
+        }
+    }
+
     public bool StartsWork(string key) => StoredKinds.Of(key).IsMadeAtStart
         || (StoredKinds.Journals.Has(key)
             && GrainLogNames.TryParseJournal(key[ReservedKeys.Logs.Length..], out var journal)

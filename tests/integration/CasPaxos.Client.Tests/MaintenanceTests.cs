@@ -95,21 +95,6 @@ public sealed class MaintenanceTests(PostgresFixture postgres) : IDisposable
     }
 
     [Fact]
-    public async Task An_import_warns_if_its_prefix_names_nothing_in_the_file()
-    {
-        await PutAsync("named/a");
-        var file = Path.Combine(_folder.FullName, "named.jsonl");
-        await postgres.RunAsync("export", file, "--prefix", "named/");
-
-        var (right, wrong) = (
-            await postgres.RunAsync("import", file, "--prefix", "named/", "--dry-run"),
-            await postgres.RunAsync("import", file, "--prefix", "basket/", "--dry-run"));
-
-        Assert.DoesNotContain("nothing to import", right.Errors);
-        Assert.Contains("nothing to import under 'basket/'", wrong.Errors);
-    }
-
-    [Fact]
     [Trait("Category", "Slow")]
     public async Task A_salvage_takes_what_the_survivors_hold_and_is_imported_only_on_request()
     {

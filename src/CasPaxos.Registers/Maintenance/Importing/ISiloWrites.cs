@@ -1,10 +1,13 @@
 namespace CasPaxos.Registers.Maintenance;
 
-/// <summary>What a restore must know about silos that already run on its new cluster.</summary>
+/// <summary>What an import or a restore must know about silos that run on its cluster.</summary>
 internal interface ISiloWrites
 {
     /// <summary>True if silos make such a register by themselves, and it has no data. A restore replaces it.</summary>
     bool IsPlaceholder(RegisterKey key, Snapshot present);
+
+    /// <summary>Says why a silo would ignore a new value of a register, and later replace it; null if none.</summary>
+    string? FindObstacle(RegisterKey key, Snapshot present);
 
     /// <summary>True for a log from which silos call grains. A restore writes it after the grains' data.</summary>
     bool StartsWork(string key);

@@ -35,8 +35,8 @@ internal sealed record ImportOptions(string By, IReadOnlyList<string> LeftOut)
     public bool DryRun { get; init; }
 
     /// <summary>
-    /// True to accept a file from <see cref="Salvage"/> or with undecidable transactions, and to restore one that does
-    /// not show one moment.
+    /// True to accept a file from <see cref="Salvage"/> or with undecidable transactions, to restore one that does not
+    /// show one moment, and to replace what a silo has loaded.
     /// </summary>
     public bool AcceptLoss { get; init; }
 
@@ -49,7 +49,7 @@ internal sealed record ImportOptions(string By, IReadOnlyList<string> LeftOut)
     /// </summary>
     public Func<RegisterKey, ReadOnlyMemory<byte>, IEnumerable<(RegisterKey Key, byte[] Value)>>? Keep { get; init; }
 
-    /// <summary>Null if no silo can run on the cluster. Only a restore asks it.</summary>
+    /// <summary>Null if no silo can run on the cluster.</summary>
     public ISiloWrites? Silos { get; init; }
 
     /// <summary>Returns the lines to import in place of those of the file.</summary>
@@ -78,6 +78,9 @@ internal sealed record ImportOptions(string By, IReadOnlyList<string> LeftOut)
                 $"{limits.PayloadBytesMax}. Raise ValueBytesMax (--value-bytes-max)."
         : file.Header.Kind == ExportKind.Salvage && !AcceptLoss
             ? $"The file is from a salvage. {file.Header.Note} To use it all the same, add --accept-loss."
+        : Prefix is not "" && After is null && file.Wanted == 0
+            ? $"The file has nothing to import under '{Prefix}'. The keys of grain states begin with 'grains/', " +
+                "and those of logs with 'caspaxos/logs/'."
         : IsRestore && file.Header.Kind == ExportKind.Undo
             ? "The file contains only what an undo has replaced. Use undo."
         : IsRestore && file.Header.Prefix.Length > 0

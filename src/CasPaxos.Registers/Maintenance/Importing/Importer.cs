@@ -124,6 +124,7 @@ internal sealed class Importer
             Summary.MetSilos |= !current.Payload.Span.SequenceEqual(part);
         }
 
+        Summary.Warning = _writes.Obstacle is { } obstacle ? $"{Summary.Warning} {obstacle}".Trim() : Summary.Warning;
         await StepAsync(roots => roots.EndAsync(cancellationToken));
         await (_options.LeavesUnfinished ? Task.CompletedTask : FinishAsync(cancellationToken));
 

@@ -25,6 +25,9 @@ internal sealed class RegisterImport(
     /// <summary>A register in use may change between a read and a write, so one lost race says little.</summary>
     private const int TriesMax = 32;
 
+    /// <summary>Why a register was not replaced, according to <see cref="ISiloWrites.FindObstacle"/>.</summary>
+    public string? Obstacle { get; private set; }
+
     /// <summary>A repeated import must recognise its own logs, whose ids differ from those in the file.</summary>
     public static bool IsSame(ReadOnlyMemory<byte> present, ReadOnlyMemory<byte> value, ILogSurvey? logs) =>
         PackedState.AreSame(RootImport.Unmarked(present).Span, RootImport.Unmarked(value).Span)
@@ -101,6 +104,12 @@ internal sealed class RegisterImport(
         // If the file's log has a gap, the one in the cluster may be whole.
         var isEmpty = content is null || options.IsPlaceholder(wanted.Key, current);
         var mayReplace = isEmpty || (options.Overwrite && !wanted.HasGap);
+        if (mayReplace && !options.AcceptLoss && options.Silos?.FindObstacle(wanted.Key, current) is { } obstacle)
+        {
+            Obstacle = obstacle;
+            return (ImportResult.Conflict, null);
+        }
+
         var replacement = RootImport.IsLog(value) ? Renew(value, newId()) : value;
         return mayReplace && replacement is { } next
             ? (isEmpty ? ImportResult.Created : ImportResult.Overwritten,
