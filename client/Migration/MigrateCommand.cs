@@ -48,7 +48,7 @@ internal static class MigrateCommand
             migrator = new Migrator(context, pending, cluster);
             var warnings = new List<string>();
             var quorum = FindQuorum(context, settings, databases, cluster, warnings);
-            await CheckAsync(context, pending, warnings);
+            await CheckAsync(context, slots, warnings, migrator);
             await (context.Get(DryRun) ? migrator.RehearseAsync() : migrator.RunAsync(quorum, slots));
             if (quorum is null && migrator.Counts.Values.Any(static counts => counts.GrainsWithReminders > 0))
             {
@@ -140,15 +140,17 @@ internal static class MigrateCommand
             $"{OthersInGrainStorage.Name}.");
     }
 
-    private static async Task CheckAsync(CommandContext context, List<MigratedDatabase> pending, List<string> warnings)
+    private static async Task CheckAsync(
+        CommandContext context, List<MigratedDatabase> slots, List<string> warnings, Migrator migrator)
     {
-        foreach (var database in pending)
+        var old = slots.FindAll(static database => database.Stage == MigrationStage.Old);
+        foreach (var database in slots.Where(static database => database.IsPending))
         {
             await MigrationChecks.CheckRightsAsync(database, context.Token);
-            warnings.AddRange(await MigrationChecks.CheckKeysAsync(database, context.Token));
+            migrator.Problems.AddRange(
+                await MigrationChecks.CheckKeysAsync(database, hasBegun: old.Count < slots.Count, context.Token));
         }
 
-        var old = pending.Where(static database => database.Stage == MigrationStage.Old);
         if (await MigrationChecks.FindUsersAsync(old, context.Token) is { } users)
         {
             // A dry run is most useful before the silos are stopped.

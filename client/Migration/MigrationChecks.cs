@@ -1,4 +1,5 @@
 using System.Text;
+using CasPaxos.Coordination;
 using CasPaxos.Orleans;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Slots;
@@ -25,7 +26,11 @@ internal static class MigrationChecks
     private const string Owner = "(SELECT relowner FROM pg_class WHERE oid = 'caspaxos.register'::regclass)";
 
     /// <summary>Prefixes that applications could use freely in format 1.</summary>
-    private static readonly string[] NewPrefixes = [ReservedKeys.Directory, "coordination/"];
+    private static readonly string[] NewPrefixes =
+    [
+        ReservedKeys.Directory, ReservedKeys.Logs,
+        CoordinationKeys.Locks, CoordinationKeys.Sessions, CoordinationKeys.Countdowns,
+    ];
 
     /// <summary>Checks that the databases are members of one cluster, and may serve.</summary>
     /// <returns>The newest configuration that they know.</returns>
@@ -103,9 +108,13 @@ internal static class MigrationChecks
     }
 
     /// <summary>Looks for registers of the application under prefixes that now have a meaning.</summary>
-    /// <returns>Warnings.</returns>
-    /// <exception cref="ClusterException">Nobody could read one of these registers afterwards.</exception>
-    public static async Task<List<string>> CheckKeysAsync(MigratedDatabase database, CancellationToken stop)
+    /// <param name="database">The database.</param>
+    /// <param name="hasBegun">True if the old version no longer serves, so that a refusal would not help.</param>
+    /// <param name="stop">Stops waiting.</param>
+    /// <returns>What the operator must mend after the migration.</returns>
+    /// <exception cref="ClusterException">There are such registers, and the old version must move them.</exception>
+    public static async Task<List<string>> CheckKeysAsync(
+        MigratedDatabase database, bool hasBegun, CancellationToken stop)
     {
         if (await FindLiveAsync(database, ConfigurationRecord.Key.Text, stop) is { } hidden)
         {
@@ -114,18 +123,22 @@ internal static class MigrationChecks
                 "cluster itself. With the old version, copy its value to another key, and delete it.");
         }
 
-        var warnings = new List<string>();
+        var problems = new List<string>();
         foreach (var prefix in NewPrefixes)
         {
             if (await FindLiveAsync(database, prefix, stop) is { } key)
             {
-                warnings.Add(
-                    $"There are registers under {prefix}, such as '{key}'. They are kept, but the grain directory " +
-                    "and locks now use this prefix. Move them to other keys with --direct before the silos start.");
+                var found = $"it has registers under {prefix}, such as '{key}'. Silos now use this prefix, and may " +
+                    "replace or delete them.";
+                problems.Add(hasBegun
+                    ? $"{database.Address}: {found} Unless they were deleted since, move them with --direct."
+                    : throw database.Refuse(
+                        $"{found} With the old version, copy their values to other keys, and delete them. If only " +
+                        "this database has missed their deletion, migrate the others first."));
             }
         }
 
-        return warnings;
+        return problems;
     }
 
     private static async Task<string?> FindLiveAsync(

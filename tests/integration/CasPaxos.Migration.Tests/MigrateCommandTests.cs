@@ -19,10 +19,9 @@ public sealed class MigrateCommandTests(SampleServer samples)
     {
         var sample = await samples.LoadAsync(Sample.First, "postgres");
         await sample.ExecuteAsync(1, "UPDATE caspaxos.register SET value = substr(value, 1, 9) WHERE key = 'greeting'");
-        await sample.ExecuteAsync(1, "UPDATE caspaxos.register SET key = 'directory/mine' WHERE key = 'empty'");
         var before = await sample.DigestAsync();
 
-        var result = (await sample.RunAsync("migrate", "--dry-run", "--json")).Ends(9, "such as 'directory/mine'");
+        var result = (await sample.RunAsync("migrate", "--dry-run", "--json")).Ends(9, "hold no record");
 
         var slot = result.Json.GetProperty("databases")[1];
         var rows = await sample.ExecuteAsync(1, "SELECT count(*) FROM caspaxos.register");
@@ -30,6 +29,21 @@ public sealed class MigrateCommandTests(SampleServer samples)
         Assert.Equal(1, slot.GetProperty("damaged").GetInt32());
         Assert.Equal(2, slot.GetProperty("grainsWithReminders").GetInt32());
         Assert.Equal(before, await sample.DigestAsync());
+    }
+
+    [Fact]
+    public async Task Registers_under_a_new_prefix_are_refused_while_the_old_version_can_move_them()
+    {
+        var sample = await samples.LoadAsync(Sample.First, "postgres");
+        await sample.ExecuteAsync(0, "UPDATE caspaxos.register SET key = 'directory/mine' WHERE key = 'greeting'");
+        await sample.ExecuteAsync(1, "UPDATE caspaxos.register SET key = 'coordination/own' WHERE key = 'empty'");
+        var before = await sample.DigestAsync();
+
+        (await sample.RunAsync("migrate")).Ends(2, "such as 'directory/mine'");
+
+        Assert.Equal(before, await sample.DigestAsync());
+        (await sample.RunAsync([1, 2], "migrate")).Ends(0, "The migration is complete.");
+        (await sample.RunAsync("migrate")).Ends(9, "such as 'directory/mine'");
     }
 
     [Fact]
