@@ -9,7 +9,11 @@ namespace CasPaxos.Client;
 /// </summary>
 internal static class LogCommand
 {
-    public static readonly Argument<string> Name = new("NAME") { Description = "The name of the log." };
+    public static readonly Argument<string> Name = new("NAME")
+    {
+        Description = "The name of the log.",
+        CustomParser = static result => PrintedKey.Read(result.Tokens[0].Value),
+    };
 
     private static readonly Option<string?> Prefix = new("--prefix")
     {
@@ -90,7 +94,7 @@ internal static class LogCommand
         {
             documents.Add(DocumentOf(state));
             table.Add(
-                ShellText.Escape(state.Name),
+                PrintedKey.Write(state.Name),
                 $"{state.First}",
                 $"{state.Next}",
                 $"{state.Bytes}",
@@ -106,7 +110,7 @@ internal static class LogCommand
         var (_, state) = await OpenAsync(context, logs);
         return context.Finish(ExitCodes.Applied, DocumentOf(state),
         [
-            $"name: {ShellText.Escape(state.Name)}",
+            $"name: {PrintedKey.Write(state.Name)}",
             $"id: {state.Id:N}",
             $"entries: {state.Next - state.First}, from index {state.First}, {state.Bytes} bytes",
             $"next index: {state.Next}",
