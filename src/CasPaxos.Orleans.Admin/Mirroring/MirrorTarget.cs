@@ -166,7 +166,7 @@ internal sealed class MirrorTarget(NpgsqlDataSource database, IRegisterClient re
         }
 
         return stored.Payload.IsEmpty ? null // A move leaves this marker for a removed reminder.
-            : _tables.Contains(MirroredTable.Reminders) ? MirroredRow.OfReminder(stored.Payload)
+            : _tables.Contains(MirroredTable.Reminders) ? MirroredRow.OfReminder(key, stored.Payload)
             : throw new KeyFailedException("OrleansRemindersTable is missing. Create it, and restart the mirror.");
     }
 

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using System.Text.Json;
 using System.Text.Unicode;
 using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Following;
@@ -14,8 +13,6 @@ namespace CasPaxos.Orleans.Mirroring;
 /// <param name="StateVersion">The version of a state's class, for which the row has no column.</param>
 internal sealed record MirroredRow(string Place, object[] Values, int StateVersion = 0)
 {
-    private const int ReminderFormat = 2;
-
     /// <summary>Stands for NULL. No text is escaped like this.</summary>
     private const string Null = "%";
 
@@ -33,31 +30,32 @@ internal sealed record MirroredRow(string Place, object[] Values, int StateVersi
         }
 
         var key = StockKey.Of(name.Grain.Key);
-        var stateHash = unchecked((int)StableHash.ComputeHash(Encoding.UTF8.GetBytes(name.State)));
+        var stateHash = StockHash.Of(Encoding.UTF8.GetBytes(name.State), StockHasher.Default);
         var place = Join(key.Hash, stateHash, key.N0, key.N1, name.State, key.Extension);
         return new(place, [record.Payload.ToArray()], record.Version);
     }
 
-    /// <summary>Reads the JSON that the package of reminders stores.</summary>
-    public static MirroredRow OfReminder(ReadOnlyMemory<byte> value)
+    /// <exception cref="KeyFailedException">The value is no reminder of this release.</exception>
+    public static MirroredRow OfReminder(RegisterKey key, ReadOnlyMemory<byte> value)
     {
-        using var document = JsonDocument.Parse(value);
-        var json = document.RootElement;
-        if (json.GetProperty("format").GetInt32() != ReminderFormat)
+        ReminderRecord reminder;
+        try
+        {
+            reminder = ReminderRecord.Read(key, value);
+        }
+        catch (InvalidDataException)
         {
             throw new KeyFailedException(
-                "The reminder has another format. Use the command line of the silos' release.");
+                "The reminder is damaged, or has another format. Use the command line of the silos' release.");
         }
 
-        var grain = json.GetProperty("grain").GetString()!;
-        var start = json.GetProperty("startAt").GetDateTime();
-        var period = TimeSpan.Parse(json.GetProperty("period").GetString()!, CultureInfo.InvariantCulture);
+        var start = reminder.StartAt;
         return new(
-            Join(grain, json.GetProperty("name").GetString()),
+            Join(reminder.Grain, reminder.Name),
             [
                 start.Kind == DateTimeKind.Local ? start.ToUniversalTime() : new(start.Ticks, DateTimeKind.Utc),
-                (long)period.TotalMilliseconds,
-                unchecked((int)GrainId.Parse(grain, CultureInfo.InvariantCulture).GetUniformHashCode()),
+                (long)reminder.Period.TotalMilliseconds,
+                unchecked((int)GrainId.Parse(reminder.Grain, CultureInfo.InvariantCulture).GetUniformHashCode()),
             ]);
     }
 
