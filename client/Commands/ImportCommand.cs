@@ -34,8 +34,8 @@ internal static class ImportCommand
 
     private static readonly Option<bool> Exact = new("--exact")
     {
-        Description = "Takes each GRAINTYPE as it is written, also if it looks like the name of a class. Use this " +
-            "for names that [GrainType] gives.",
+        Description = "Takes each GRAINTYPE as it is written, also if it looks like the name of a class or like a " +
+            "typo. Use this for names that [GrainType] gives.",
     };
 
     private static readonly Option<string[]> Hasher = new("--hasher")
@@ -148,7 +148,12 @@ internal static class ImportCommand
             var (rows, reminderRows) = await SurveyAsync(context, source, census, report, move.LeavesReminders);
             MappingCheck.RequireRows(mappings, census, isFinal: move.IsMoving && context.Get(SkipUnmapped));
             check.RequireFit(mappings, census, settings.KeyPrefix, isServiceNamed: serviceId is not null);
-            await move.ReportAsync(import, mappings.States, missed: [], finished: false);
+            if (!context.Get(Exact))
+            {
+                check.RequireSpelling(mappings, census, reminderRows);
+            }
+
+            await move.ReportAsync(import, census, [.. mappings.States], missed: [], finished: false);
             await report.WatchAsync(import.RunAsync(rows, context.Token), () => ImportReport.Text(import));
             await report.WatchAsync(
                 reminders.RunAsync(reminderRows, context.Token), () => ImportReport.Text(reminders));
@@ -169,7 +174,7 @@ internal static class ImportCommand
         if (reason is null)
         {
             var copied = mappings.States.Union(import.States.Keys.Except(unmapped));
-            await move.ReportAsync(import, copied, missed.Except(copied), finished: true);
+            await move.ReportAsync(import, census, [.. copied], missed, finished: true);
         }
 
         return exitCode;

@@ -7,10 +7,15 @@ namespace CasPaxos.Orleans.Admin;
 /// Makes an import a copy job of the moves that are under way. In phase Move the table no longer changes, and the
 /// import only creates absent registers, as the silos do. At any other stage it would hide or revive states.
 /// </summary>
-/// <remarks>Each state is a job of its own, so that the import of one cannot hide the failures of another.</remarks>
+/// <remarks>
+/// Each state is a job of its own, so that the import of one cannot hide the failures of another. So is each choice of
+/// some of its classes, until a run takes all of them.
+/// </remarks>
 internal sealed class ImportDuringMove(
     IRegisterClient registers, List<MoveRecord> moves, bool dryRun, TimeSpan timeout)
 {
+    private const string Only = " (only ";
+
     /// <summary>True if the registers have taken over, so that another state in a register is newer.</summary>
     public bool IsMoving => moves.Count > 0;
 
@@ -80,30 +85,46 @@ internal sealed class ImportDuringMove(
 
     /// <summary>Records the counts of states in each move.</summary>
     /// <param name="import">The import.</param>
-    /// <param name="states">The states that it copies.</param>
-    /// <param name="missed">The states that it leaves out. They have failed, unless another run has a job.</param>
+    /// <param name="census">The rows.</param>
+    /// <param name="states">The states that it copies, wholly or in part.</param>
+    /// <param name="missed">
+    /// The states whose unmapped rows have failed. If it copies none of a state's rows, the job of another run stays.
+    /// </param>
     /// <param name="finished">True if all rows were read.</param>
     public async Task ReportAsync(
-        StateImport import, IEnumerable<string> states, IEnumerable<string> missed, bool finished)
+        StateImport import, TableCensus census, List<string> states, List<string> missed, bool finished)
     {
         foreach (var move in dryRun ? [] : moves)
         {
-            await MoveRecord.UpdateAsync(
-                registers,
-                move.Subject.Key,
-                record => MoveRecord.Report(states.Select(JobOf).Concat(
-                    missed.Select(JobOf).ExceptBy(record?.Copies.Keys ?? [], static job => job.Key)))(record),
-                timeout,
-                CancellationToken.None);
+            await MoveRecord.UpdateAsync(registers, move.Subject.Key, Report, timeout, CancellationToken.None);
         }
 
-        KeyValuePair<string, CopyCounts> JobOf(string state) => new($"import-adonet:{state}", new(
-            import.Count(state, RowResult.Created),
-            import.Count(state, RowResult.Same),
-            import.Count(state, RowResult.Cleared),
-            import.Count(state, RowResult.Conflict) + import.Count(state, RowResult.Refused)
-                + import.Count(state, RowResult.Unmapped),
-            finished,
-            registers.Time.GetUtcNow()));
+        MoveRecord? Report(MoveRecord? record)
+        {
+            if (record is null)
+            {
+                return null;
+            }
+
+            var replaced = states.Where(state => census.FindPart(state) is null).SelectMany(ListJobs);
+            var jobs = states.Union(missed.Where(state => !ListJobs(state).Any())).Select(JobOf);
+            return record with { Copies = record.Copies.RemoveRange(replaced).SetItems(jobs) };
+
+            IEnumerable<string> ListJobs(string state) => record.Copies.Keys.Where(
+                job => job == NameOf(state) || job.StartsWith(NameOf(state) + Only, StringComparison.Ordinal));
+        }
+
+        KeyValuePair<string, CopyCounts> JobOf(string state) => new(
+            NameOf(state) + (census.FindPart(state) is { } classes ? $"{Only}{classes})" : ""),
+            new(
+                import.Count(state, RowResult.Created),
+                import.Count(state, RowResult.Same),
+                import.Count(state, RowResult.Cleared),
+                import.Count(state, RowResult.Conflict) + import.Count(state, RowResult.Refused)
+                    + (missed.Contains(state) ? import.Count(state, RowResult.Unmapped) : 0),
+                finished,
+                registers.Time.GetUtcNow()));
+
+        static string NameOf(string state) => EmptyJobs.ImportPrefix + state;
     }
 }

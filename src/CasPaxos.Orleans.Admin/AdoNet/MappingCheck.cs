@@ -69,6 +69,33 @@ internal sealed class MappingCheck(DeclaredKeys keys, DeclaredStates states)
         }
     }
 
+    /// <summary>Compares each type that no silo has recorded with the names that the tables know.</summary>
+    /// <exception cref="AdminException">It has none of them, but differs from one by a typo.</exception>
+    public void RequireSpelling(StateMappings mappings, TableCensus census, IEnumerable<StockReminder> reminders)
+    {
+        var reminded = reminders.Select(static one => one.FindGrain()).OfType<GrainId>()
+            .Select(static grain => DeclaredKeys.NameOf(grain.Type)).ToHashSet();
+        var mapped = mappings.All.Select(NameOf).ToList();
+        foreach (var mapping in mappings.All)
+        {
+            var type = NameOf(mapping);
+            List<string> hints =
+            [
+                .. census.Payloads.Where(one => one.State == mapping.State).Select(static one => one.Class.Name)
+                    .Append(mapping.State).Select(GrainNames.Guess),
+            ];
+            var isKnown = reminded.Contains(type) || hints.Contains(type) || keys.Keys.Any(key => key.Type == type);
+            if (!isKnown && reminded.Concat(hints.Where(hint => !GrainNames.AreRelated(hint, type))).Except(mapped)
+                .FirstOrDefault(name => GrainNames.IsTypo(type, name)) is { } meant)
+            {
+                throw AdminException.Refuse(
+                    $"The grain type of --state '{ShellText.Escape($"{mapping}")}' looks like a misspelling of " +
+                    $"'{ShellText.Escape(meant)}', a name in the tables. No grain would then find these states. " +
+                    "Correct it, or add --exact if it is right.");
+            }
+        }
+    }
+
     public static string Quote(IEnumerable<string> names) =>
         string.Join(", ", names.Take(20).Select(static name => $"'{ShellText.Escape(name)}'"));
 

@@ -104,10 +104,11 @@ internal sealed class StateImport(
     {
         var name = $"state '{row.State}' of service '{row.ServiceId}', {row.Key}";
         var owners = mappings.Match(row);
+        var (owner, problem) = StateMappings.Choose(owners);
         if (row.IsCleared)
         {
             // During a move, a register is newer than its row.
-            var isCurrent = !settings.IsMoving && !row.Repeated && census.JudgeHasher(row) is null;
+            var isCurrent = !settings.IsMoving && !row.Repeated && census.JudgeHasher(row, owner) is null;
             foreach (var grain in owners.Where(_ => isCurrent).Select(static one => one.Grain).OfType<GrainId>())
             {
                 var key = GrainStateKey.Of(settings.KeyPrefix, row.ServiceId, grain, row.State);
@@ -126,12 +127,11 @@ internal sealed class StateImport(
             return (RowResult.Unmapped, name, null);
         }
 
-        if (census.JudgeHasher(row) is { } unseen)
+        if (census.JudgeHasher(row, owner) is { } unseen)
         {
             return (unseen.Result, name, unseen.Reason);
         }
 
-        var (owner, problem) = StateMappings.Choose(owners);
         return (FindFlaw(row) ?? problem ?? census.FindDoubt(row, owner!)) is { } reason
             ? (RowResult.Refused, name, reason)
             : await CopyAsync(row, owner!.Grain!.Value, cancellationToken);

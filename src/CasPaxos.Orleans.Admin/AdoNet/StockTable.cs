@@ -24,13 +24,21 @@ internal sealed record StockRow(
     bool Repeated = false)
 {
     /// <summary>The hash of <see cref="State"/>.</summary>
-    public int StateHash { get; init; }
+    public int StateHash
+    {
+        get;
+        init
+        {
+            field = value;
+            Hasher = StockHash.Identify(State, value);
+        }
+    }
 
     /// <summary>The time of the last write.</summary>
     public DateTimeOffset Modified { get; init; }
 
     /// <summary>The hasher that the storage had at that time.</summary>
-    public StockHasher Hasher => StockHash.Identify(State, StateHash);
+    public StockHasher Hasher { get; private init; } = StockHasher.Other;
 
     public PayloadClass Class => field ??= PayloadClass.Of(Payload);
 

@@ -44,9 +44,9 @@ internal sealed class TableCensus(StateMappings mappings, HasherChoice hashers)
     }
 
     /// <summary>Returns null if the grains of the source see a row.</summary>
-    public (RowResult Result, string? Reason)? JudgeHasher(StockRow row)
+    public (RowResult Result, string? Reason)? JudgeHasher(StockRow row, RowOwner? owner)
     {
-        var found = FindOwner(mappings.Match(row)) is { } owner
+        var found = owner is not null
             ? _mapped.GetValueOrDefault((row.ServiceId, owner.Mapping))
             : _hashers.GetValueOrDefault((row.ServiceId, row.State));
 
@@ -77,8 +77,12 @@ internal sealed class TableCensus(StateMappings mappings, HasherChoice hashers)
             $"{mapping with { Class = StateMapping.AnyClass }}";
     }
 
-    private static RowOwner? FindOwner(List<RowOwner> owners) =>
-        owners is [] ? null : StateMappings.Choose(owners).Owner;
+    /// <summary>Returns the classes that are mapped, if a state has rows of others too; otherwise null.</summary>
+    public string? FindPart(string state) =>
+        mappings.States.Contains(state) && _payloads.Any(one => one.State == state && !one.IsMapped)
+            ? string.Join(", ", mappings.All.Where(one => one.State == state).Select(static one => one.Class)
+                .Distinct().Order(StringComparer.Ordinal))
+            : null;
 
     private void Add(StockRow row)
     {
@@ -96,7 +100,7 @@ internal sealed class TableCensus(StateMappings mappings, HasherChoice hashers)
             _payloads.Add((row.State, row.Class, IsMapped: owners is [_, ..]));
         }
 
-        if (FindOwner(owners) is not { } owner)
+        if (StateMappings.Choose(owners).Owner is not { } owner)
         {
             return;
         }

@@ -7,8 +7,10 @@ namespace CasPaxos.Orleans.Moving;
 /// </summary>
 internal static class EmptyJobs
 {
+    /// <summary>Begins the names of the jobs of an import from Orleans' table.</summary>
+    public const string ImportPrefix = "import-adonet:";
+
     private const string Prefix = "confirmed-empty:";
-    private const string ImportPrefix = "import-adonet:";
 
     public static bool IsConfirmation(string job) => job.StartsWith(Prefix, StringComparison.Ordinal);
 

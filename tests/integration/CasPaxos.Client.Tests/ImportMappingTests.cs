@@ -1,5 +1,7 @@
 using System.Text;
 using CasPaxos.Orleans.Admin;
+using CasPaxos.Orleans.Moving;
+using CasPaxos.Registers;
 using Orleans.Storage;
 
 namespace CasPaxos.Client.Tests;
@@ -143,6 +145,62 @@ public sealed class ImportMappingTests
 
         Assert.Equal(problem is null, failure is null);
         Assert.Contains(problem ?? "", failure?.Message ?? "");
+    }
+
+    [Theory]
+    [InlineData("basket", "baskt", "Shop.BasketState, Shop")]
+    [InlineData("basket", "bakset", "Shop.Basket, Shop")]
+    [InlineData("basket", "baskett", null, "basket")]
+    [InlineData("basket", "baskets", null, "basket")]
+    [InlineData("content", "contemt", null)]
+    [InlineData(null, "basket", "Shop.CasketState, Shop", "basket")]
+    [InlineData(null, "baskets", "Shop.Basket, Shop")]
+    [InlineData(null, "schedule", "Shop.SchedulerState, Shop")]
+    [InlineData(null, "cart", "Shop.Card, Shop")]
+    [InlineData(null, "trolley", "Shop.Basket, Shop", "order")]
+    public async Task Without_silos_a_type_that_nearly_has_a_name_from_the_tables_is_a_typo(
+        string? meant, string type, string? payload, string reminded = "other")
+    {
+        var mappings = StateMappings.Parse([$"content={type}:integer"], anyHash: false);
+        var census = new TableCensus(mappings, HasherChoice.Parse([]));
+        await census.ReadAsync(new[] { Row("content", "1", payload) }.ToAsyncEnumerable());
+        var grain = GrainId.Create(reminded, "1");
+        StockReminder[] reminders = [new("s", $"{grain}", "due", default, default, grain.GetUniformHashCode(), "0")];
+
+        var failure = Record.Exception(() => NoSilos.RequireSpelling(mappings, census, reminders));
+
+        Assert.Equal(meant is null, failure is null);
+        Assert.Contains(meant is null ? "" : $"misspelling of '{meant}'", failure?.Message ?? "");
+        new MappingCheck(new([new("s", type, true)]), new([])).RequireSpelling(mappings, census, reminders);
+    }
+
+    [Fact]
+    public async Task A_move_ends_without_a_skipped_class_but_no_run_hides_the_failures_of_another_class()
+    {
+        var registers = KeyKindTests.NewCluster();
+        var move = MoveRecord.Begin(new("s", "Default", "grains"), default) with { Stage = MoveStage.Moving };
+        await registers.PutAsync(move.Subject.Key, move.Encode());
+        StockRow[] rows = [Row("state", "1", "Order"), Row("state", "2", "Customer")];
+        var (order, customer) = ("state=order:integer:Order", "state=customer:integer:Customer");
+
+        Assert.False(await IsCopiedAsync(skips: false, 1024, order));
+        Assert.True(await IsCopiedAsync(skips: true, 1024, order));
+        Assert.False(await IsCopiedAsync(skips: true, bytesMax: 1, customer));
+        Assert.False(await IsCopiedAsync(skips: true, 1024, order));
+        Assert.True(await IsCopiedAsync(skips: false, 1024, order, customer));
+
+        async Task<bool> IsCopiedAsync(bool skips, int bytesMax, params string[] texts)
+        {
+            var mappings = StateMappings.Parse(texts, anyHash: false);
+            var census = new TableCensus(mappings, HasherChoice.Parse([]));
+            var settings = new ImportSettings("grains", bytesMax, Overwrite: false, DryRun: false, IsMoving: true);
+            var import = new StateImport(registers, mappings, census, settings, static (_, _, _) => { });
+            await census.ReadAsync(rows.ToAsyncEnumerable());
+            await import.RunAsync(rows.ToAsyncEnumerable(), default);
+            await new ImportDuringMove(registers, [move], dryRun: false, TimeSpan.FromMinutes(1))
+                .ReportAsync(import, census, ["state"], missed: skips ? [] : ["state"], finished: true);
+            return (await MoveRecord.ListAsync(registers, "s", default)).Single().Record.IsCopied;
+        }
     }
 
     [Fact]
