@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Health;
+using CasPaxos.Registers;
 using CasPaxos.Registers.Slots;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -34,7 +35,35 @@ internal sealed class MissingReplicas(IServiceProvider services) : IHealthSource
         }
     }
 
+    /// <summary>
+    /// Keeps silos from putting the first data into a cluster whose init has left databases out. Unlike a node, a
+    /// database cannot tell the init about the settings. A cluster in use may be about to grow, and is only degraded.
+    /// </summary>
+    public async Task RequireWholeInitAsync(RegisterHost host, CancellationToken cancellationToken)
+    {
+        // A silo that waits without a limit has nodes in its settings, and may have to serve one for its addition.
+        if (_warning is { } warning && host.Options.StartTimeout != Timeout.InfiniteTimeSpan
+            && host.View is { Configuration.Epoch: 1 } view && view.Listing == view.Configuration.All
+            && view.Nodes == default && await IsEmptyAsync(host.NewStartClient(), cancellationToken))
+        {
+            throw host.Options.Refuse(new ClusterException($"The init has left databases out. {warning}"));
+        }
+    }
+
     /// <summary>It always reports a quorum, because other sources show that.</summary>
     public Task<RegisterHealth> AskAsync(CancellationToken cancellationToken) =>
         Task.FromResult(new RegisterHealth(HasQuorum: true, []) { Replicas = _warning });
+
+    private static async Task<bool> IsEmptyAsync(RegisterClient registers, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return !await registers.ListAllAsync(new ListQuery("") { Limit = 1 }, cancellationToken)
+                .AnyAsync(cancellationToken);
+        }
+        catch (RegisterException)
+        {
+            return false; // The health reports the missing replicas in any case.
+        }
+    }
 }

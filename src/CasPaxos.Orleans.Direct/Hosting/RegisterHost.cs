@@ -122,7 +122,16 @@ internal sealed partial class RegisterHost : ILifecycleParticipant<ISiloLifecycl
     {
         await OpenAsync(cancellationToken);
         await Restore.PassAsync(cancellationToken);
+        await _missing.RequireWholeInitAsync(this, cancellationToken);
     }
+
+    /// <summary>A client for the start. <see cref="Registers"/> may need grains, which cannot run yet.</summary>
+    public RegisterClient NewStartClient() => new(
+        View.Configuration,
+        stripes: 1,
+        (configuration, _) => [.. Use(configuration).Select(static slot => slot?.Acceptor)],
+        static _ => 0,
+        options: new() { HostEnvironment = HostEnvironment });
 
     /// <summary>Waits until the slots are open, or throws the exception that the options make.</summary>
     public async Task OpenAsync(CancellationToken cancellationToken)

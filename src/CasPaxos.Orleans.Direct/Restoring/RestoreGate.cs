@@ -26,13 +26,7 @@ internal sealed partial class RestoreGate(RegisterHost host)
             return;
         }
 
-        // The host's own registers may need grains, which cannot run yet.
-        var registers = new RegisterClient(
-            host.View.Configuration,
-            stripes: 1,
-            (configuration, _) => [.. host.Use(configuration).Select(static slot => slot?.Acceptor)],
-            static _ => 0,
-            options: new() { HostEnvironment = host.HostEnvironment });
+        var registers = host.NewStartClient();
         var (logged, loggedAt) = (default(string), 0L);
         while (await FindReasonAsync(registers, cancellationToken) is { } reason)
         {
