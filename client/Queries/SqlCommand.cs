@@ -32,7 +32,8 @@ internal static class SqlCommand
     public static Command Create() => CommandLineProgram.Of(
         "sql",
         "Answers a query across all grain states or registers, in a consistent snapshot. It copies them into the " +
-        "temporary folder (TMPDIR) first. Exit code 9 if registers cannot be read. Needs --direct or --from.",
+        "temporary folder (TMPDIR) first. Exit code 9 if registers cannot be read, or if it gets only a " +
+        "non-atomic export instead of a snapshot. Needs --direct or --from.",
         RunAsync,
         Query, From, ExportSource.At, ExportSource.KeyFile, Job.Prefix, Job.Rate, Save, Plain);
 
@@ -73,7 +74,7 @@ internal static class SqlCommand
             SqlOutput.PrintTable(context.Printer, query.Columns, rows);
         }
 
-        return load.Unreadable == 0 ? ExitCodes.Applied : ExitCodes.Problems;
+        return load.Unreadable == 0 && !source.IsTorn ? ExitCodes.Applied : ExitCodes.Problems;
     }
 
     private static string? FindMistake(CommandContext context) => context.Get(Save) switch
@@ -91,8 +92,9 @@ internal static class SqlCommand
     {
         if (context.Get(From) is { } backup)
         {
-            return await ExportSource.Read(context, "The query was not run.", backup)
-                .ReadAsync(own: null, FillAsync, context.Token);
+            var input = ExportSource.Read(context, "The query was not run.", backup);
+            var header = await input.ReadAsync(own: null, FillAsync, context.Token);
+            return input.Confirmed ?? header;
         }
 
         // A file lets the backup begin again if it loses its moment, and frees the nodes' snapshots early.

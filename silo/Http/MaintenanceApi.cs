@@ -128,8 +128,7 @@ internal sealed partial class MaintenanceApi(
             _ => BackupMode.Best,
         };
         Admit(context, AccessRights.Read);
-        var backup = new Backup(
-            Client, mode, ReadPace(context, usual: Backup.RateDefault), warning => LogBackup(logger, warning));
+        var backup = new Backup(Client, mode, ReadPace(context, usual: Backup.RateDefault), Warn);
         var header = await Exporter.DescribeAsync(Client, ExportKind.Backup, prefix: "", stop);
         using var tally = new ExportTally();
         try
@@ -139,8 +138,17 @@ internal sealed partial class MaintenanceApi(
             await BackupCipher.WriteAsync(
                 context.Response.Body,
                 keys,
-                body => backup.WriteAsync(new ExportWriter(body, tally), header, earlier: null, stop),
+                async body => header = await backup.WriteAsync(new(body, tally), header, earlier: null, stop),
                 stop);
+            if (header.IsTorn || tally.Trailer.Unreadable > 0)
+            {
+                // The server sends all bytes, but not the end of the response. So a caller keeps the file, and fails.
+                // An abort would drop the bytes that are still in a buffer.
+                await context.Response.Body.FlushAsync(stop);
+                throw new IOException(
+                    $"The backup {(header.IsTorn ? "is no consistent snapshot" : "lacks unreadable registers")}. " +
+                    "The caller has got the whole file, but the connection is closed as after a failure.");
+            }
         }
         catch (CutException impossible) when (tally.Bytes == 0)
         {
@@ -149,6 +157,17 @@ internal sealed partial class MaintenanceApi(
         catch (FormatException wrongKeys) when (tally.Bytes == 0)
         {
             await RefuseAsync(context, wrongKeys.Message);
+        }
+
+        // It comes before the first byte of a torn backup. HTTP/1.0, which proxies use, has no mark for the end of a
+        // response, so only a length that is never reached shows the failure.
+        void Warn(string warning)
+        {
+            LogBackup(logger, warning);
+            if (HttpProtocol.IsHttp10(request.Protocol))
+            {
+                context.Response.ContentLength = 1L << 50;
+            }
         }
     }
 

@@ -1,3 +1,4 @@
+using CasPaxos.Increments;
 using CasPaxos.Logs.Formats;
 using CasPaxos.Registers.Backups;
 using CasPaxos.Registers.Maintenance;
@@ -17,6 +18,9 @@ internal sealed class BackupInput(BackupSource source, Action<string> note)
 
     /// <summary>Reads the same moment once more. It works only inside the function that gets the lines.</summary>
     public FileReading? Again { get; private set; }
+
+    /// <summary>The header of a file after its last line. Its trailer may have withdrawn the moment.</summary>
+    public ExportHeader? Confirmed { get; private set; }
 
     /// <summary>Gets the warnings. By default, they are notes.</summary>
     public Action<string> Warn { get; init; } = warning => note($"Warning: {warning}");
@@ -71,8 +75,39 @@ internal sealed class BackupInput(BackupSource source, Action<string> note)
             await using var file = await OpenFileAsync(stop);
             Again = FileSettlement.ReadingOf(file);
             using var reader = new ExportReader(file);
-            return await use(reader.Header.RequireWhole(), reader.ReadAll());
+            var result = await use(reader.Header.RequireWhole(), reader.ReadAll());
+            Confirmed = reader.Header;
+            return result;
         });
+
+    /// <summary>
+    /// Returns what the place knows of the time after a restore point: the newest header of its cluster, and that of
+    /// each cluster that has begun after the end of this one. A copy that ran beside it does not count.
+    /// </summary>
+    public async Task<List<ExportHeader>> ReadLaterAsync(ExportHeader chosen, CancellationToken stop)
+    {
+        if (!IsContinuous)
+        {
+            return [];
+        }
+
+        using var store = OpenPlace(out _);
+        var files = await store.ListAsync("", stop);
+        var own = files.FindAll(file => file.Folder is "" || file.Folder == ChainFile.FolderOf(chosen.ClusterId));
+        var end = own.Max(static file => (DateTimeOffset?)file.Moment);
+        var successors = files.OrderBy(static file => file.Moment).GroupBy(static file => file.Folder)
+            .Where(folder => folder.First().Moment > end);
+        var headers = new List<ExportHeader>();
+        foreach (var folder in successors.Prepend(own.Where(file => file.Moment > chosen.Moment)))
+        {
+            if (await ReadNewestAsync(store, folder, stop) is { } header)
+            {
+                headers.Add(header);
+            }
+        }
+
+        return headers;
+    }
 
     /// <summary>Lists the files of a continuous backup.</summary>
     public async Task<BackupCatalog> ListAsync(CancellationToken stop)
@@ -157,6 +192,30 @@ internal sealed class BackupInput(BackupSource source, Action<string> note)
 
         Again = FileSettlement.ReadingOf(store, choice.Chain, stop);
         return await ChainReader.OpenAsync(store, choice.Chain, new Pace(TimeProvider.System), stop);
+    }
+
+    /// <summary>A damaged file is a common reason to restore an earlier one, so it must not prevent that.</summary>
+    private async Task<ExportHeader?> ReadNewestAsync(
+        ChainStore store, IEnumerable<ChainFile> files, CancellationToken stop)
+    {
+        foreach (var (index, file) in files.OrderByDescending(static one => (one.Number, -one.Bytes)).Index())
+        {
+            try
+            {
+                using var reader = await ChainReader.OpenAsync(store, [file], new Pace(TimeProvider.System), stop);
+                _ = reader.Lines.Count(); // The checksum is at the end.
+                return reader.Header;
+            }
+            catch (InvalidDataException wrong)
+            {
+                if (index == 0)
+                {
+                    Warn($"{wrong.Message} Grains that were erased after the last readable file may come back.");
+                }
+            }
+        }
+
+        return null;
     }
 
     private async Task<T> RefuseDamageAsync<T>(Func<Task<T>> read)

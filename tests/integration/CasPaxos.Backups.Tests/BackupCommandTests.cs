@@ -24,9 +24,32 @@ public sealed class BackupCommandTests : IDisposable
         await RunAsync(9, "check", "backup", torn);
         await RunAsync(0, "backup", _scope.PathOf("listing"), "--listing");
         await RunAsync(0, "check", "backup", _scope.PathOf("listing"));
+        Assert.Contains("4242", await RunAsync(9, "sql", "select 42 * 101"));
+        await RunAsync(9, "sql", "select 1", "--from", torn);
+        await RunAsync(0, "sql", "select 1", "--from", _scope.PathOf("listing"));
         _environment["CASPAXOS_DIRECT"] = await server.CreateDatabaseAsync("next");
         Assert.Contains("--accept-loss", await RunAsync(2, "restore", torn, "--init"));
         await RunAsync(0, "restore", torn, "--init", "--accept-loss");
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_download_that_is_no_snapshot_is_whole_but_fails_unless_it_has_promised_none()
+    {
+        var server = await StartAsync();
+        _environment["CASPAXOS_DIRECT"] = await server.CreateLoginAsync("silo", "shop", "IN ROLE caspaxos_acceptor");
+        var settings = NewSettings();
+        await using var silo = SiloProcess.Start(settings, _scope.PathOf("silo.log"));
+        await silo.WaitUntilReadyAsync();
+        var curl = $"curl --fail --noproxy '*' -H 'Authorization: Bearer {settings["CasPaxos:Access:0:Token"]}' " +
+            $"-o '{_scope.PathOf("file")}' {silo.HttpUrl}cluster/backup";
+
+        foreach (var protocol in new[] { "--http1.1", "--http1.0" })
+        {
+            await RunShellAsync(18, $"{curl} {protocol}");
+            Assert.Contains("Its checksum is right", await RunAsync(9, "check", "backup", _scope.PathOf("file")));
+            await RunShellAsync(0, $"{curl}'?listing=true' {protocol}");
+        }
     }
 
     [Fact]
@@ -35,14 +58,9 @@ public sealed class BackupCommandTests : IDisposable
     {
         await StartAsync();
         var folder = _scope.NewFolder();
-        var settings = SiloProcessCluster.CommonSettings(0, _scope);
-        settings["Silo:Clustering"] = "CasPaxos";
-        settings["CasPaxos:Slots:0:ConnectionString"] = _environment["CASPAXOS_DIRECT"];
+        var settings = NewSettings();
         settings["CasPaxos:BackupDirectory"] = folder;
         settings["CasPaxos:ContinuousBackupKeyFile"] = _environment["CASPAXOS_BACKUP_KEY_FILE"] = _scope.PathOf("key");
-        settings["CasPaxos:Access:0:Name"] = "ops";
-        settings["CasPaxos:Access:0:Token"] = $"{Guid.NewGuid():N}";
-        settings["CasPaxos:Access:0:Rights"] = "Read, Write, Admin";
         await File.WriteAllTextAsync(_scope.PathOf("key"), $"{Guid.NewGuid():N}");
         await using var silo = SiloProcess.Start(settings, _scope.PathOf("silo.log"));
         await silo.WaitUntilReadyAsync();
@@ -66,6 +84,17 @@ public sealed class BackupCommandTests : IDisposable
 
         Assert.Contains("\"kind\":\"export\"", await RunAsync(0, "export", "-"));
         Assert.Contains("is empty", await RunAsync(1, "backup", _scope.PathOf("plain"), "--backup-key-file", ""));
+    }
+
+    private Dictionary<string, string> NewSettings()
+    {
+        var settings = SiloProcessCluster.CommonSettings(0, _scope);
+        settings["Silo:Clustering"] = "CasPaxos";
+        settings["CasPaxos:Slots:0:ConnectionString"] = _environment["CASPAXOS_DIRECT"];
+        settings["CasPaxos:Access:0:Name"] = "ops";
+        settings["CasPaxos:Access:0:Token"] = $"{Guid.NewGuid():N}";
+        settings["CasPaxos:Access:0:Rights"] = "Read, Write, Admin";
+        return settings;
     }
 
     private async Task<PostgresServer> StartAsync()
