@@ -127,13 +127,17 @@ internal static class UndoCommand
             throw CommandFailedException.Usage("--show prints one --grain or one --key, and does not go with --apply.");
         }
 
-        var (file, registers) = await ExportSource.Read(context, "The backup cannot be read.").ReadAsync(
+        var backup = ExportSource.Read(context, "The backup cannot be read.");
+        var (file, registers) = await backup.ReadAsync(
             own: null,
             async (header, lines) =>
             {
                 target.Survey(DeclaredKeys.In(header));
-                return (header, await PastRegisters.ReadAsync(
-                    PastRegisters.Select(lines, target.Take), entriesMax: int.MaxValue, context.Token));
+                return (header, await target.SelectAsync(
+                    lines,
+                    backup.Again!,
+                    all => PastRegisters.ReadAsync(PastRegisters.Select(all, target.Take), int.MaxValue, context.Token),
+                    context.Token));
             },
             context.Token);
         target.Choose(changes: false);

@@ -31,7 +31,11 @@ internal sealed record ForgottenNames(IReadOnlyList<ForgottenName> Names)
     /// <summary>All names that are no longer in the list were forgotten before this time; null if it has all.</summary>
     public DateTimeOffset? DroppedBefore { get; init; }
 
-    public static SystemRecord<ForgottenNames> In(RegisterClient registers) => new(registers, "forgotten");
+    public static SystemRecord<ForgottenNames> In(RegisterClient registers) => new(registers, Exporter.ForgottenRecord);
+
+    /// <summary>Returns null for a backup that knows of no erasure.</summary>
+    public static ForgottenNames? In(ExportHeader backup) =>
+        backup.Forgotten is null ? null : Documents.Read<ForgottenNames>(Documents.Write(backup.Forgotten));
 
     /// <summary>Runs the deletion of a grain, and keeps its name. A misspelt name is not kept.</summary>
     /// <param name="registers">The cluster.</param>
@@ -101,6 +105,35 @@ internal sealed record ForgottenNames(IReadOnlyList<ForgottenName> Names)
             && moment <= Ended.GetValueOrDefault(name.Digest, moment);
     }
 
+    /// <summary>
+    /// Leaves out what an earlier list has too. A backup with that list has only data that these grains were meant to
+    /// keep, whatever the clocks say. Pure.
+    /// </summary>
+    public ForgottenNames Since(ForgottenNames? earlier)
+    {
+        var known = earlier?.Names.Select(earlier.EntryOf).ToHashSet() ?? [];
+        return this with
+        {
+            Names = [.. Names.Where(name => !known.Contains(EntryOf(name)))],
+            DroppedBefore = DroppedBefore == earlier?.DroppedBefore ? null : DroppedBefore,
+        };
+    }
+
+    /// <param name="moment">The time of a backup.</param>
+    /// <param name="command">The command that would write its grains.</param>
+    /// <exception cref="AdminException">The list lacks grains that were erased since.</exception>
+    public void RequireAllSince(DateTimeOffset moment, string command)
+    {
+        if (moment <= DroppedBefore)
+        {
+            throw AdminException.Refuse(string.Create(
+                CultureInfo.InvariantCulture,
+                $"More than {CountMax:N0} grains were erased since this backup, and only the last ones are known. " +
+                $"The {command} could bring the others back. Use a later backup. Or add --accept-loss, and then " +
+                $"erase the grains of your own list again."));
+        }
+    }
+
     /// <summary>Returns the warnings of an undo that brings back grains as they were at a moment. Pure.</summary>
     public List<string> Warn(IEnumerable<SelectedGrain> restored, DateTimeOffset moment)
     {
@@ -122,6 +155,8 @@ internal sealed record ForgottenNames(IReadOnlyList<ForgottenName> Names)
 
         return warnings;
     }
+
+    private (ForgottenName, DateTimeOffset) EntryOf(ForgottenName name) => (name, Ended.GetValueOrDefault(name.Digest));
 
     private static Task<ForgottenNames?> AddAsync(
         RegisterClient registers, SelectedGrain grain, DateTimeOffset? ended, CancellationToken stop) =>

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Runtime.CompilerServices;
 using CasPaxos.Orleans.Forgetting;
 using CasPaxos.Orleans.Storage;
@@ -89,7 +88,11 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
         async Task<Stream> SelectAsync(ExportHeader header, IEnumerable<ExportLine> lines)
         {
             await RequireFitAsync(header, applies, stop);
-            var own = await new ExportContent(header, Plan.Select(lines)).SpoolAsync(new(TimeProvider.System), stop);
+            var own = await target.SelectAsync(
+                lines,
+                backup.Again!,
+                all => new ExportContent(header, Plan.Select(all)).SpoolAsync(new(TimeProvider.System), stop),
+                stop);
             return await _transactions.SettleAsync(own, backup.Again!, stop);
         }
     }
@@ -155,13 +158,9 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
             return;
         }
 
-        if (applies && !AcceptsLoss && moment <= forgotten.DroppedBefore)
+        if (applies && !AcceptsLoss)
         {
-            throw AdminException.Refuse(string.Create(
-                CultureInfo.InvariantCulture,
-                $"More than {ForgottenNames.CountMax:N0} grains were erased since this backup, and the cluster knows " +
-                $"only the last ones. The undo could bring the others back. Use a later backup. Or add " +
-                $"--accept-loss, and then erase the grains of your own list again."));
+            forgotten.RequireAllSince(moment, "undo");
         }
 
         var wasErased = forgotten.ToTest();

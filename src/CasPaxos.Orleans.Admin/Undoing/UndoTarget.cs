@@ -1,5 +1,7 @@
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Maintenance;
+using CasPaxos.Roots;
 
 namespace CasPaxos.Orleans.Admin;
 
@@ -12,6 +14,9 @@ internal sealed class UndoTarget(GrainSelector? named, string? serviceId)
 
     /// <summary>Registers whose key and value may not show their grain.</summary>
     private readonly Dictionary<string, GrainOwner> _hashed = [];
+
+    /// <summary>Hashed keys of large states, whose grain only their parts show.</summary>
+    private readonly HashSet<string> _large = [];
 
     private readonly HashSet<(SelectedGrain Grain, bool IsJournal)> _found = [];
     private readonly HashSet<string> _storages = [];
@@ -74,6 +79,11 @@ internal sealed class UndoTarget(GrainSelector? named, string? serviceId)
     {
         if (Grains is null || FindOwner(key, value) is not { } owner)
         {
+            if (Grains is not null && Root.IsRoot(value.Span) && GrainStateKey.IsHashed(key))
+            {
+                _large.Add(key);
+            }
+
             return key == Key;
         }
 
@@ -91,6 +101,38 @@ internal sealed class UndoTarget(GrainSelector? named, string? serviceId)
         var matches = Match(key, owner).ToList();
         _found.UnionWith(matches.Select(grain => (grain, owner.Kind is JournalKind)));
         return matches.Count > 0;
+    }
+
+    /// <summary>Runs a selection, and repeats it if it has passed over a large state with a hashed key.</summary>
+    /// <param name="lines">A backup.</param>
+    /// <param name="again">Reads the same backup once more.</param>
+    /// <param name="select">Calls <see cref="Take"/> for all lines.</param>
+    /// <param name="stop">Stops the work.</param>
+    public async Task<T> SelectAsync<T>(
+        IEnumerable<ExportLine> lines,
+        FileReading again,
+        Func<IEnumerable<ExportLine>, Task<T>> select,
+        CancellationToken stop)
+    {
+        var (selected, hasMissed) = (await select(lines), false);
+        await (_large.Count == 0 ? Task.CompletedTask : again(IdentifyAsync));
+        if (hasMissed)
+        {
+            (selected as IDisposable)?.Dispose();
+            await again(async all => selected = await select(all));
+        }
+
+        return selected;
+
+        async Task IdentifyAsync(IEnumerable<ExportLine> all)
+        {
+            await foreach (var state in FoundState.ReadAllAsync(all.Where(one => _large.Contains(one.Owner.Text)), stop)
+                .Where(static one => one.Record is not null))
+            {
+                _hashed[state.Key] = new(state.Name.Service, state.Name.Grain, StoredKinds.States, state.Name.State);
+                hasMissed |= Take(state.Key, value: default);
+            }
+        }
     }
 
     /// <summary>Returns the one grain or type that was found; see <see cref="GrainSelector.Choose"/>.</summary>

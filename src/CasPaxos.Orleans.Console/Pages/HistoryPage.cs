@@ -2,6 +2,7 @@ using CasPaxos.Logs;
 using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Backups;
 using CasPaxos.Orleans.PointInTime;
+using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers.Backups;
 using CasPaxos.Registers.Maintenance;
 using Microsoft.AspNetCore.Http;
@@ -67,15 +68,10 @@ internal sealed class HistoryPage(
             .ChooseAsync(store, time, registers.Client.Configuration.ClusterId, visit.Aborted);
         using var reader =
             await ChainReader.OpenAsync(store, choice.Chain, new Pace(TimeProvider.System), visit.Aborted);
-        var lines = PastRegisters.Select(reader.Lines, (key, value) =>
-        {
-            visit.Aborted.ThrowIfCancellationRequested();
-            return grains.Take(key, value) && registers.MayRead(visit, key);
-        });
-        var found = await Task.Factory.StartNew(
-            lines.ToList, visit.Aborted, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-        var shown = (await PastRegisters.ReadAsync(found, EntriesMax, visit.Aborted)).ConvertAll(static one => H($"""
-            <h2>{one.Owner?.Grain}: {one.Owner?.What}</h2>
+        var found = await grains.SelectAsync(
+            reader.Lines, FileSettlement.ReadingOf(store, choice.Chain, visit.Aborted), SelectAsync, visit.Aborted);
+        var shown = (await PastRegisters.ReadAsync(found, EntriesMax, visit.Aborted)).ConvertAll(one => H($"""
+            <h2>{NameOf(one.Owner ?? grains.FindOwner(one.Key, default))}</h2>
             {ValueView.Of(System.Text.Encoding.UTF8.GetBytes(string.Join('\n', one.Content)), null)[0].Content}
             """));
         return H($"""
@@ -84,5 +80,19 @@ internal sealed class HistoryPage(
             {(shown.Count > 0 ? H($"{shown}") : H($"<p>The grain had nothing stored at that restore point.</p>"))}
             <p class="hint">The command {Code("caspaxos undo")} brings this back.</p>
             """);
+
+        Task<List<ExportLine>> SelectAsync(IEnumerable<ExportLine> lines) => Task.Factory.StartNew(
+            PastRegisters.Select(lines, IsShown).ToList,
+            visit.Aborted,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default);
+
+        bool IsShown(string key, ReadOnlyMemory<byte> value)
+        {
+            visit.Aborted.ThrowIfCancellationRequested();
+            return grains.Take(key, value) && registers.MayRead(visit, key);
+        }
+
+        static string NameOf(GrainOwner? owner) => $"{owner?.Grain}: {owner?.What}";
     }
 }

@@ -77,6 +77,10 @@ internal sealed record ExportHeader(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public JsonObject? GrainKeys { get; init; }
 
+    /// <summary>In a backup: the grains erased last, so that the restore of an earlier one leaves them out.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public JsonObject? Forgotten { get; init; }
+
     /// <summary>In a backup: true if its author has asked for a listing.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Listing { get; init; }

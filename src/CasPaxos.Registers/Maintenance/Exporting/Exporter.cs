@@ -13,6 +13,9 @@ internal static class Exporter
     /// <summary>The name of the system record that <see cref="ExportHeader.GrainKeys"/> repeats.</summary>
     public const string GrainKeysRecord = "grain-keys";
 
+    /// <summary>The name of the system record that <see cref="ExportHeader.Forgotten"/> repeats.</summary>
+    public const string ForgottenRecord = "forgotten";
+
     /// <exception cref="RegisterException">Too few slots answer.</exception>
     public static async Task<ExportHeader> DescribeAsync(
         RegisterClient registers, ExportKind kind, string prefix, CancellationToken cancellationToken)
@@ -27,10 +30,13 @@ internal static class Exporter
             record.Configuration.Floors.Version,
             kind == ExportKind.Backup ? Documents.Read<JsonElement>(ConfigurationCodec.Encode(record)) : null)
         {
-            GrainKeys = kind == ExportKind.Backup
-                ? (await new SystemRecord<JsonObject>(registers, GrainKeysRecord).ReadAsync(cancellationToken)).Value
-                : null,
+            GrainKeys = await RepeatAsync(GrainKeysRecord),
+            Forgotten = await RepeatAsync(ForgottenRecord),
         };
+
+        async Task<JsonObject?> RepeatAsync(string name) => kind == ExportKind.Backup
+            ? (await new SystemRecord<JsonObject>(registers, name).ReadAsync(cancellationToken)).Value
+            : null;
     }
 
     /// <summary>Returns the registers with a prefix after a key, with their parts, page by page.</summary>
