@@ -36,7 +36,8 @@ internal static class RestoreCommand
     private static readonly Option<bool> AcceptLoss = new("--accept-loss")
     {
         Description = "Accepts a file of salvage, which may lack acknowledged changes, and a file that does not show " +
-            "how one of Orleans' transactions has ended. A restore also needs it for a non-atomic export.",
+            "how one of Orleans' transactions has ended, or that is older than the known erasures. A restore also " +
+            "needs it for a non-atomic export.",
     };
 
     private static readonly Option<bool> IgnoreFileTime = new("--ignore-file-time")
@@ -78,6 +79,7 @@ internal static class RestoreCommand
 
         await using var file = await input.OpenAsync(context.Token);
         var survey = input.Survey(file, options.Wants, context.Token);
+        options = options with { Later = await input.ReadLaterAsync(survey.Header, context.Token) };
         if (context.Get(InitCommand.Teams) is not null && !context.Get(Init))
         {
             throw CommandFailedException.Usage("--teams belongs to --init. A cluster that exists keeps its shards.");
@@ -111,7 +113,7 @@ internal static class RestoreCommand
                 options.DryRun ? ExitCodes.Unavailable : ExitCodes.Unknown);
         }
 
-        FileImport.ListWarnings(summary, options).ToList().ForEach(context.Printer.Note);
+        FileImport.ListWarnings(summary).ToList().ForEach(context.Printer.Note);
         return Report(context, summary);
     }
 
@@ -154,7 +156,7 @@ internal static class RestoreCommand
     {
         var counts = summary.Counts.Where(static one => one is not { Key: ImportResult.Fenced, Value: 0 });
         return context.Finish(
-            summary.Problems == 0 ? ExitCodes.Applied : ExitCodes.Problems,
+            summary is { Problems: 0, Silos: null or { Silent: [] } } ? ExitCodes.Applied : ExitCodes.Problems,
             summary,
             [
                 ExportSource.Describe(summary.File),

@@ -69,6 +69,7 @@ internal sealed class BackupAdmin(RegisterClient registers, string? keyFile = nu
 
         await using var file = await input.OpenAsync(stop);
         var survey = input.Survey(file, options.Wants, stop);
+        options = options with { Later = await input.ReadLaterAsync(survey.Header, stop) };
         var importer = await FileImport.CheckAsync(registers, file, survey, options, stop);
 
         // Not Take, which would end the import.
@@ -81,7 +82,7 @@ internal sealed class BackupAdmin(RegisterClient registers, string? keyFile = nu
             Overwritten = counts[ImportResult.Overwritten],
             Unchanged = counts[ImportResult.Unchanged] + counts[ImportResult.Fenced],
             Failed = importer.Summary.Problems,
-            Problems = [.. FileImport.ListWarnings(importer.Summary, options), .. problems],
+            Problems = [.. FileImport.ListWarnings(importer.Summary), .. problems],
         };
     }
 

@@ -1,4 +1,3 @@
-using System.Globalization;
 using CasPaxos.Orleans.Forgetting;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
@@ -6,77 +5,68 @@ using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Orleans.Admin;
 
-/// <summary>Keeps an import from bringing back the grains that were erased after its file was written.</summary>
+/// <summary>Keeps an import or a restore from bringing back the grains that were erased after its file.</summary>
 internal static class ErasedGrains
 {
     private const int NamedMax = 3;
 
     /// <summary>Returns the options for such an import, and a warning or null. It changes nothing.</summary>
-    /// <exception cref="AdminException">The cluster does not know all grains that were erased since.</exception>
+    /// <exception cref="AdminException">Not all grains that were erased since are known.</exception>
     public static async Task<(ImportOptions Options, string? Warning)> PrepareAsync(
         RegisterClient registers, Stream file, ImportOptions options, CancellationToken stop)
     {
-        if (options.IsRestore || (await ForgottenNames.In(registers).ReadAsync(stop)).Value is not { } forgotten)
+        var erasures = await ListErasuresAsync(registers, file, options, stop);
+        if (erasures is [])
         {
             return (options, null);
         }
 
-        var (keys, grains) = (new HashSet<string>(), new HashSet<SelectedGrain>());
-        var (wasErased, hasGrains) = (forgotten.ToTest(), false);
-        using var reader = new ExportReader(file);
-
-        // Another cluster may have been restored from an older backup, and has not taken part in the erasure. A store
-        // may have been salvaged long after its last write.
-        var moment = reader.Header.ClusterId == registers.Configuration.ClusterId
-            && reader.Header.Kind != ExportKind.Salvage
-            ? reader.Header.Moment ?? reader.Header.Began
-            : DateTimeOffset.MinValue;
-        await foreach (var state in FoundState.ReadAllAsync(ListHashed(), stop))
+        var (keys, grains, hasGrains) = (new HashSet<string>(), new HashSet<SelectedGrain>(), false);
+        var tests = erasures.ConvertAll(static one => (WasErased: one.Names.ToTest(), one.Moment));
+        await FileGrains.VisitAsync(file, options, Judge, stop);
+        if (hasGrains && !options.AcceptLoss)
         {
-            if (state.Record is not null)
-            {
-                Judge(state.Key, state.Name.Service, state.Name.Grain);
-            }
-        }
-
-        if (hasGrains && moment <= forgotten.DroppedBefore && !options.AcceptLoss)
-        {
-            throw AdminException.Refuse(string.Create(
-                CultureInfo.InvariantCulture,
-                $"More than {ForgottenNames.CountMax:N0} grains were erased since this file, and the cluster knows " +
-                $"only the last ones. The import could bring the others back. Use a later backup. Or add " +
-                $"--accept-loss, and then erase the grains of your own list again."));
+            erasures.ForEach(one => one.Names.RequireAllSince(one.Moment, options.IsRestore ? "restore" : "import"));
         }
 
         return (options with { Withheld = keys }, grains.Count == 0 ? null : Describe(grains));
 
-        // Only the whole value of a state with a hashed key shows its grain. All other lines are judged in passing.
-        IEnumerable<ExportLine> ListHashed()
+        void Judge(string key, GrainOwner owner)
         {
-            foreach (var line in reader.ReadAll().Where(line => options.Wants(line.Owner)))
-            {
-                stop.ThrowIfCancellationRequested();
-                if (line.Value is { } value && GrainOwner.Of(line.Key!, value) is { } owner)
-                {
-                    Judge(line.Key!, owner.Service, owner.Id);
-                }
-                else if (GrainStateKey.IsHashed(line.Owner.Text))
-                {
-                    yield return line;
-                }
-            }
-        }
-
-        void Judge(string key, string service, GrainId id)
-        {
-            var grain = new SelectedGrain(service, id.Type, id.Key);
+            var grain = new SelectedGrain(owner.Service, owner.Id.Type, owner.Id.Key);
             hasGrains = true;
-            if (wasErased(grain, moment))
+            if (tests.Exists(test => test.WasErased(grain, test.Moment)))
             {
                 keys.Add(key);
                 grains.Add(grain);
             }
         }
+    }
+
+    /// <summary>Gives a restored cluster the list, so that its imports, undos and backups know it too.</summary>
+    public static Task InheritAsync(
+        RegisterClient registers, IEnumerable<ExportHeader> backups, CancellationToken stop) =>
+        backups.Select(ForgottenNames.In).LastOrDefault(static names => names is not null) is { } newest
+            ? ForgottenNames.In(registers).UpdateAsync(found => found is null ? newest : null, stop)
+            : Task.CompletedTask;
+
+    /// <summary>Returns each list of erased grains, with the time that the file has for it.</summary>
+    private static async Task<List<(ForgottenNames Names, DateTimeOffset Moment)>> ListErasuresAsync(
+        RegisterClient registers, Stream file, ImportOptions options, CancellationToken stop)
+    {
+        using var reader = new ExportReader(file);
+        var (header, moment) = (reader.Header, reader.Header.Moment ?? reader.Header.Began);
+        var erasures = options.Later.Select(ForgottenNames.In).OfType<ForgottenNames>()
+            .Select(later => (later.Since(ForgottenNames.In(header)), moment)).ToList();
+        if (!options.IsRestore && (await ForgottenNames.In(registers).ReadAsync(stop)).Value is { } present)
+        {
+            // Another cluster may have been restored from an older backup, and has not taken part in the erasure. A
+            // store may have been salvaged long after its last write.
+            var isOwn = header.ClusterId == registers.Configuration.ClusterId && header.Kind != ExportKind.Salvage;
+            erasures.Add((present, isOwn ? moment : DateTimeOffset.MinValue));
+        }
+
+        return erasures;
     }
 
     private static string Describe(HashSet<SelectedGrain> grains) =>

@@ -29,6 +29,7 @@ internal static class FileImport
     public static async Task<(ImportOptions Options, string? Warning)> PrepareAsync(
         RegisterClient registers, Stream file, ImportOptions options, CancellationToken stop)
     {
+        options = RestoredGrains.Prepare(registers, file, options);
         var (reduced, erased) = await ErasedGrains.PrepareAsync(registers, file, options, stop);
         var (guarded, unfinished) = await ImportTransactions.PrepareAsync(registers, file, reduced, stop);
         return (guarded, $"{erased} {unfinished}".Trim() is [_, ..] warning ? warning : null);
@@ -68,17 +69,17 @@ internal static class FileImport
     }
 
     /// <summary>Returns what an operator must know about an import that has ended.</summary>
-    public static IEnumerable<string> ListWarnings(ImportSummary summary, ImportOptions options)
+    public static IEnumerable<string> ListWarnings(ImportSummary summary)
     {
         if (summary.Warning is { } warning)
         {
             yield return warning;
         }
 
-        if (summary.MetSilos)
+        if (summary.Silos is { } silos && !silos.IsComplete())
         {
-            yield return "Warning: the application's silos had joined before the restore. Restart those that still " +
-                "run, because their grains may have missed their states. With --init, silos wait for the restore.";
+            yield return $"Warning: {silos.NameSilent()} confirmed the restore. Restart the silos that still run, " +
+                "because their grains may have missed their states. With --init, silos wait for the restore.";
         }
     }
 }

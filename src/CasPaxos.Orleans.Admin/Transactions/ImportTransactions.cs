@@ -11,12 +11,12 @@ internal static class ImportTransactions
     public static async Task<(ImportOptions Options, string? Warning)> PrepareAsync(
         IRegisterClient registers, Stream file, ImportOptions options, CancellationToken stop)
     {
-        if (options.IsRestore)
+        var (reader, reading) = (new TransactionReader(registers), FileSettlement.ReadingOf(file));
+        if (options.IsRestore && !await WithholdsDecisionAsync(reader, file, options, stop))
         {
             return (options, null); // All grains go back together, and finish their transactions as after a crash.
         }
 
-        var (reader, reading) = (new TransactionReader(registers), FileSettlement.ReadingOf(file));
         var settlement = new FileSettlement(reader);
         await reading(lines => settlement.ScanAsync(lines.Where(IsWritten), StaysAsync, stop));
         await settlement.DecideAsync(reading, stop);
@@ -63,5 +63,15 @@ internal static class ImportTransactions
             && RootImport.ContentOf(read.Current.Payload) is not null
                 ? read.Current
                 : null;
+    }
+
+    /// <summary>Without the commit records of an erased grain, the other grains would abort its transactions.</summary>
+    private static async Task<bool> WithholdsDecisionAsync(
+        TransactionReader reader, Stream file, ImportOptions options, CancellationToken stop)
+    {
+        using var lines = new ExportReader(file);
+        var withheld = lines.ReadAll().Where(line => options.Withheld.Contains(line.Owner.Text));
+        return options.Withheld.Count > 0 && await reader.ReadAllAsync(FoundState.ReadAllAsync(withheld, stop), stop)
+            .AnyAsync(static one => one.Outline is { Decisions: [_, ..] }, stop);
     }
 }

@@ -58,6 +58,12 @@ internal sealed record ImportOptions(string By, IReadOnlyList<string> LeftOut)
     /// <summary>The keys of registers that stay as they are, even if they are absent. They are conflicts.</summary>
     public IReadOnlySet<string> Withheld { get; init; } = new HashSet<string>();
 
+    /// <summary>The newest headers of the place that the file is from, the last cluster last.</summary>
+    public IReadOnlyList<ExportHeader> Later { get; init; } = [];
+
+    /// <summary>Runs once, when the file is read, and all is written except the registers that start work.</summary>
+    public Func<ImportSummary, CancellationToken, Task>? AfterGrains { get; init; }
+
     /// <summary>Returns false if a present value must not be overwritten yet; null if every one may.</summary>
     public Func<RegisterKey, Snapshot, CancellationToken, Task<bool>>? MayReplace { get; init; }
 
@@ -126,6 +132,10 @@ internal sealed record ImportSummary(ExportHeader File, bool DryRun)
 
     /// <summary>True if silos of the file's Orleans cluster had joined before the restore began.</summary>
     public bool MetSilos { get; set; }
+
+    /// <summary>The silos that were asked to deactivate the restored grains; null if none has run.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DeactivatedSilos? Silos { get; set; }
 
     /// <summary>What the operator must check after the import; null for nothing.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

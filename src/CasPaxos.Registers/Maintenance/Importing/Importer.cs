@@ -87,8 +87,10 @@ internal sealed class Importer
         pace.Expect(_survey.Wanted);
         await StepAsync(roots => roots.BeginAsync(Summary.File.Kind == ExportKind.Salvage, cancellationToken));
         using var reader = new ExportReader(_file);
+        var afterGrains = new Lazy<Task>(() => RunAfterGrainsAsync(pace, cancellationToken));
         foreach (var (page, loading) in Load(ReadPages(reader, pace.PageSize), isAhead: !pace.HasRate))
         {
+            await (ComesLast(page[0]) ? afterGrains.Value : Task.CompletedTask);
             await Task.WhenAll(page.Where(static line => line.Part is not null)
                 .Select(line => StepAsync(roots => roots.WriteAsync(line, cancellationToken))));
             var (loaded, isRefused) = await loading.WaitAsync(cancellationToken);
@@ -108,14 +110,8 @@ internal sealed class Importer
             }
         }
 
-        if (_options is { DryRun: false, Silos: { } silos })
-        {
-            var surplus = new SurplusPlaceholders(_registers, silos);
-            await pace.RetryAsync(
-                () => surplus.DeleteAsync([.. _last.Select(static line => line.Key!)], cancellationToken),
-                cancellationToken);
-        }
-
+        await afterGrains.Value;
+        await DeleteSurplusAsync(pace, cancellationToken);
         foreach (var (key, part) in _kept)
         {
             var (current, _) = await pace.RetryAsync(
@@ -168,6 +164,18 @@ internal sealed class Importer
                 isInDoubt = true; // A conflict would say that the register has stayed as it was (rule 11).
                 throw;
             }
+        }
+    }
+
+    private Task RunAfterGrainsAsync(Pace pace, CancellationToken stop) =>
+        _options.AfterGrains is { } step ? pace.RetryAsync(() => step(Summary, stop), stop) : Task.CompletedTask;
+
+    private async Task DeleteSurplusAsync(Pace pace, CancellationToken stop)
+    {
+        if (_options is { DryRun: false, Silos: { } silos })
+        {
+            var surplus = new SurplusPlaceholders(_registers, silos);
+            await pace.RetryAsync(() => surplus.DeleteAsync([.. _last.Select(static line => line.Key!)], stop), stop);
         }
     }
 
@@ -268,9 +276,10 @@ internal sealed class Importer
         }
 
         // A root must follow its parts, and a fence needs a look at its lock.
-        static (RegisterKey, ReadOnlyMemory<byte>?) ToLoad(ExportLine line) => (
+        (RegisterKey, ReadOnlyMemory<byte>?) ToLoad(ExportLine line) => (
             new RegisterKey(line.Key!),
-            line is { Value: { } value, Fence: null } && !Root.IsRoot(value.Span) ? RootImport.ContentOf(value) : null);
+            line is { Value: { } value, Fence: null } && !Root.IsRoot(value.Span)
+                && !_options.Withheld.Contains(line.Key!) ? RootImport.ContentOf(value) : null);
     }
 
     private IEnumerable<List<ExportLine>> ReadPages(ExportReader reader, int size)

@@ -1,0 +1,62 @@
+using CasPaxos.Orleans.Storage;
+using CasPaxos.Registers;
+using CasPaxos.Registers.Maintenance;
+
+namespace CasPaxos.Orleans.Admin;
+
+/// <summary>What a restore does when the grains have their registers, and before events and jobs reach them.</summary>
+internal static class RestoredGrains
+{
+    /// <summary>Returns the options with that step. It changes nothing.</summary>
+    public static ImportOptions Prepare(RegisterClient registers, Stream file, ImportOptions options) =>
+        !options.IsRestore || options.DryRun ? options : options with
+        {
+            AfterGrains = async (summary, stop) =>
+            {
+                await ErasedGrains.InheritAsync(registers, [summary.File, .. options.Later], stop);
+                summary.Silos = await DeactivateAsync(registers, file, options, stop);
+            },
+        };
+
+    /// <summary>A grain that was called before its state arrived would go on without that.</summary>
+    /// <returns>The worst answer; null if no silo of these grains has ever run here.</returns>
+    private static async Task<DeactivatedSilos?> DeactivateAsync(
+        RegisterClient registers, Stream file, ImportOptions options, CancellationToken stop)
+    {
+        var services = await ListStartedAsync(registers, stop);
+        if (services.Count == 0)
+        {
+            return null;
+        }
+
+        var types = new HashSet<SelectedGrain>();
+        await FileGrains.VisitAsync(
+            file,
+            options,
+            (_, owner) => types.UnionWith(
+                owner.ListPossibleTypes().Select(type => new SelectedGrain(owner.Service, type, Key: null))),
+            stop);
+        var (deactivation, answers) = (new Deactivation(registers), new List<DeactivatedSilos>());
+        foreach (var some in types.Where(type => services.Contains(type.Service)).Chunk(UndoNotices.CountMax / 2))
+        {
+            answers.AddRange(await Task.WhenAll(some.Select(type => deactivation.RunAsync(type, stop))));
+        }
+
+        return answers is [] ? null : new(
+            answers.Min(static one => one.Confirmed), [.. answers.SelectMany(static one => one.Silent).Distinct()]);
+    }
+
+    /// <summary>A silo declares its classes as it starts, also if its membership is kept elsewhere.</summary>
+    private static async Task<HashSet<string>> ListStartedAsync(RegisterClient registers, CancellationToken stop)
+    {
+        var declared = (await DeclaredKeys.In(registers).ReadAsync(stop)).Value?.Keys ?? [];
+        var membership = await registers.ListAllAsync(new ListQuery(ReservedKeys.Membership), stop).ToListAsync(stop);
+        return
+        [
+            .. declared.Select(static key => key.Service),
+            .. from one in membership
+               where MembershipKeys.IsTable(one.Key)
+               select Uri.UnescapeDataString(one.Key.Text.Split('/')[1]),
+        ];
+    }
+}
