@@ -18,21 +18,42 @@ internal static class JsonStacks
     [field: ThreadStatic]
     private static int Written { get; set; }
 
-    /// <summary>Writes each stack from its bottom to its top. The options need <see cref="Watch"/>.</summary>
-    public static byte[] Serialize<T>(T value, JsonSerializerOptions options)
+    /// <summary>Writes each stack from its bottom to its top.</summary>
+    /// <param name="value">The value.</param>
+    /// <param name="options">They need <see cref="Watch"/>.</param>
+    /// <param name="read">Reads the value as the caller does, if the options alone do not.</param>
+    /// <exception cref="NotSupportedException">The value has a stack, and its copy cannot be written.</exception>
+    public static byte[] Serialize<T>(T value, JsonSerializerOptions options, Func<byte[], T?>? read = null)
     {
         var before = Written;
         var bytes = JsonSerializer.SerializeToUtf8Bytes(value, options);
+        if (Written == before)
+        {
+            return bytes;
+        }
+
+        T? reversed;
         try
         {
             // A read reverses every stack, at any depth. So what it returns is written in the order that reads rightly.
-            return Written == before
-                ? bytes
-                : JsonSerializer.SerializeToUtf8Bytes(JsonSerializer.Deserialize<T>(bytes, options), options);
+            reversed = read is null ? JsonSerializer.Deserialize<T>(bytes, options) : read(bytes);
         }
         catch (Exception failure) when (failure is not OutOfMemoryException)
         {
             return bytes; // The caller's own read reports this.
+        }
+
+        try
+        {
+            return JsonSerializer.SerializeToUtf8Bytes(reversed, options);
+        }
+        catch (Exception failure) when (failure is not OutOfMemoryException)
+        {
+            throw new NotSupportedException(
+                $"This {typeof(T)} is not written, because its stack would come back reversed. To keep the order, " +
+                "JSON must be able to write a copy that it has read. Mark a property that fails on such a copy with " +
+                $"[JsonIgnore], or use a list. The writer says: {failure.Message}",
+                failure);
         }
     }
 

@@ -92,6 +92,16 @@ public sealed class JsonRegisterSerializerTests
     }
 
     [Fact]
+    public void A_stack_is_not_stored_reversed_if_the_copy_of_its_owner_cannot_be_written()
+    {
+        var own = new JsonRegisterSerializer<Editor>(new());
+
+        var refusal = Assert.Throws<NotSupportedException>(() => own.Serialize(new(new([1, 2])) { User = "ada" }));
+
+        Assert.Contains("would come back reversed", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Initial_values_and_hidden_collections_change_nothing()
     {
         var read = Copy(new Basket { Credit = 0, Note = null, Items = [], Hidden = [1, 2], Counts = { ["a"] = 1 } });
@@ -217,6 +227,14 @@ public sealed class JsonRegisterSerializerTests
         public IReadOnlyList<int> Items => _items;
 
         public void Add(int item) => _items.Add(item);
+    }
+
+    private sealed record Editor(Stack<int> Undo)
+    {
+        [JsonIgnore]
+        public string? User { get; init; }
+
+        public char Initial => User![0];
     }
 
     private sealed class Growing
