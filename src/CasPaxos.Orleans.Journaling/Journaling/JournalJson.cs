@@ -17,6 +17,9 @@ internal sealed class JournalJson : IJsonTypeInfoResolver
 
     private readonly JsonSerializerOptions _exact;
 
+    /// <summary>Reads like <see cref="_exact"/>, but slowly, and skips each member that nothing can create.</summary>
+    private readonly JsonSerializerOptions _lenient;
+
     private JournalJson(JsonSerializerOptions own)
     {
         var reflection = new DefaultJsonTypeInfoResolver();
@@ -31,6 +34,13 @@ internal sealed class JournalJson : IJsonTypeInfoResolver
             WriteIndented = false, // An entry of a journal is one line.
             TypeInfoResolver = JsonTypeInfoResolver.Combine([.. own.TypeInfoResolverChain, complete])
                 .WithAddedModifier(JsonStacks.Watch),
+        };
+        _lenient = new(_exact)
+        {
+            // A member that is read by itself lacks its [JsonNumberHandling].
+            NumberHandling = own.NumberHandling | JsonNumberHandling.AllowReadingFromString,
+            TypeInfoResolver = JsonTypeInfoResolver.Combine(
+                [.. own.TypeInfoResolverChain, complete.WithAddedModifier(MakeLenient)]),
         };
     }
 
@@ -54,6 +64,46 @@ internal sealed class JournalJson : IJsonTypeInfoResolver
         return converter.Describe(options);
     }
 
+    private static JsonPropertyInfo ReadOrSkip(JsonTypeInfo owner, JsonPropertyInfo member)
+    {
+        var options = new JsonSerializerOptions(owner.Options);
+        if (member.CustomConverter is { } converter)
+        {
+            options.Converters.Insert(0, converter);
+        }
+
+        var lenient = owner.CreateJsonPropertyInfo(typeof(JsonElement), member.Name);
+        lenient.Set = (target, json) =>
+        {
+            try
+            {
+                member.Set!(target, ((JsonElement)json!).Deserialize(member.PropertyType, options));
+            }
+            catch (Exception failure) when (CannotCreate(failure))
+            {
+                // The member keeps its initial value.
+            }
+        };
+        return lenient;
+    }
+
+    private static bool CannotCreate(Exception failure) =>
+        failure is NotSupportedException or InvalidOperationException;
+
+    /// <summary>Only a member that plain JSON never reads may be skipped.</summary>
+    private void MakeLenient(JsonTypeInfo info)
+    {
+        for (var place = 0; info.Kind is JsonTypeInfoKind.Object && place < info.Properties.Count; place++)
+        {
+            if (info.Properties[place] is { Set: not null, AssociatedParameter: null, IsExtensionData: false } member
+                && !_plain.GetTypeInfo(info.Type).Properties
+                    .Any(plain => plain.Name == member.Name && JsonLosses.IsRead(plain)))
+            {
+                info.Properties[place] = ReadOrSkip(info, member);
+            }
+        }
+    }
+
     private interface IChecked
     {
         JsonTypeInfo Describe(JsonSerializerOptions options);
@@ -73,7 +123,7 @@ internal sealed class JournalJson : IJsonTypeInfoResolver
 
         public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options)
         {
-            var bytes = JsonStacks.Serialize(value, json._exact);
+            var bytes = JsonStacks.Serialize(value, json._exact, ReadBack);
             if (JsonComparison.FindLoss(json._exact.GetTypeInfo<T>(), value, ReadBack(bytes)) is { } loss)
             {
                 throw new NotSupportedException($"This {typeof(T)} is not written to the journal: {loss}.");
@@ -108,10 +158,9 @@ internal sealed class JournalJson : IJsonTypeInfoResolver
                 reader = first;
                 return value;
             }
-            catch (Exception failure) when (failure is NotSupportedException or InvalidOperationException)
+            catch (Exception failure) when (CannotCreate(failure))
             {
-                // A member without a setter may hold what nothing can create. It then keeps its initial value.
-                return JsonSerializer.Deserialize<T>(ref reader, json._plain);
+                return JsonSerializer.Deserialize<T>(ref reader, json._lenient);
             }
         }
     }

@@ -3,8 +3,10 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using CasPaxos.Logs.Tests.Logs;
+using CasPaxos.Orleans.Journaling;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
+using CasPaxos.Simulation;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Journaling;
@@ -20,6 +22,10 @@ public interface IBudgetGrain : IGrainWithStringKey
 /// <summary>A value of a durable collection comes back as it was written, or its write fails.</summary>
 public sealed class JournalValueTests
 {
+    private const string StoredDrawing =
+        """{"Name":"a","Shape":{},"Frame":null,"Layers":[{"Shape":{},"Size":"3","Day":"Friday","Later":1}]""" +
+        ""","Undo":[1,2],"Newer":[1]}""";
+
     private static readonly JsonSerializerOptions Options = ReadOptions();
 
     [Fact]
@@ -53,11 +59,27 @@ public sealed class JournalValueTests
     }
 
     [Fact]
-    public void A_stored_member_that_nothing_can_create_keeps_its_initial_value()
-    {
-        var read = JsonSerializer.Deserialize<Drawing>("""{"Name":"a","Shape":{}}""", Options)!;
+    public void A_stored_member_that_nothing_can_create_keeps_its_initial_value_and_costs_no_other_member() =>
+        Assert.Equal(StoredDrawing, Rewrite(Options));
 
-        Assert.Equal("""{"Name":"a","Shape":{}}""", JsonSerializer.Serialize(read, Options));
+    [Fact]
+    public void A_member_with_a_setter_is_never_skipped() => Assert.Throws<NotSupportedException>(
+        () => JsonSerializer.Deserialize<Drawing>("""{"Name":"a","Shape":{},"Frame":{}}""", Options));
+
+    [Theory]
+    [Trait("Category", "Slow")]
+    [InlineData("journal-falls-back-for-whole-value", "ref reader, json._lenient", "ref reader, json._plain")]
+    [InlineData("journal-skips-readable-member", "member.Set!(target, ", "_ = (target, ")]
+    [InlineData("journal-reverses-stack", ".WithAddedModifier(JsonStacks.Watch)", "")]
+    public void A_mutant_loses_a_member_or_cannot_write_it(string name, string text, string broken)
+    {
+        var mutant = new Mutant(name, "A durable value changes.", new Patch("json/JournalJson.cs", text, broken));
+        var json = new JsonJournalOptions();
+        MutantCompiler.Build(mutant, typeof(JournalJson)).GetMethod(nameof(JournalJson.AddLast))!.Invoke(null, [json]);
+
+        var failure = Record.Exception(() => Assert.Equal(StoredDrawing, Rewrite(json.SerializerOptions)));
+
+        Assert.Matches("Strings differ|would come back with another value", failure?.Message);
     }
 
     [Fact]
@@ -78,6 +100,9 @@ public sealed class JournalValueTests
         Assert.Contains("no activation could read it", Refusal<Shape>(new Circle()));
         Assert.Contains("would come back as a JsonElement", Refusal<object>(1));
     }
+
+    private static string Rewrite(JsonSerializerOptions options) =>
+        JsonSerializer.Serialize(JsonSerializer.Deserialize<Drawing>(StoredDrawing, options), options);
 
     private static string Refusal<T>(T value) =>
         Assert.Throws<NotSupportedException>(() => JsonSerializer.Serialize(value, Options.GetTypeInfo<T>())).Message;
@@ -105,6 +130,23 @@ public sealed class JournalValueTests
     private sealed record Drawing(string Name)
     {
         public Shape Shape { get; } = new Circle();
+
+        public Shape? Frame { get; set; }
+
+        public List<Layer> Layers { get; } = [];
+
+        public Stack<int> Undo { get; } = [];
+    }
+
+    private sealed class Layer
+    {
+        public Shape Shape { get; } = new Circle();
+
+        [JsonNumberHandling(JsonNumberHandling.WriteAsString | JsonNumberHandling.AllowReadingFromString)]
+        public int Size { get; private set; }
+
+        [JsonConverter(typeof(JsonStringEnumConverter))]
+        public DayOfWeek Day { get; private set; }
     }
 }
 
