@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -11,19 +12,23 @@ namespace CasPaxos.Orleans.Streaming;
 /// next event. Orleans keeps the start only in the activation, and a later call to ask for it could activate the grain.
 /// </summary>
 internal sealed partial class StartAnnouncement(
-    IServiceProvider services, LocalActivations activations, ILogger<StreamCallFilter> logger)
+    IServiceProvider services, LocalActivations activations, ILogger<StreamCallFilter> logger) : IDisposable
 {
     /// <summary>In a call that subscribes, it says that the subscriber's silo announces the start.</summary>
     private const string Key = "caspaxos.start";
-
-    private const int Attempts = 30;
 
     private static readonly MethodInfo Handshake = typeof(IBatchContainer).Assembly
         .GetType(Consumer.Interface)!
         .GetMethod(Consumer.Handshake, [typeof(GuidId), typeof(CancellationToken)])!;
 
+    private readonly ConcurrentDictionary<(StreamHost Host, int Queue), SemaphoreSlim> _turns = [];
+    private volatile bool _isDisposed;
+
     /// <summary>A grain that is active so long after it has subscribed is not about to close.</summary>
     public static TimeSpan Stay { get; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>After so many failures, a notice waits for its turn. Tests lower it.</summary>
+    public int EarlyAttempts { get; set; } = 30;
 
     /// <summary>Makes a call of the grain that keeps a stream's subscriptions.</summary>
     public async Task SendAsync(IOutgoingGrainCallContext call)
@@ -61,28 +66,38 @@ internal sealed partial class StartAnnouncement(
             : null;
     }
 
+    /// <summary>
+    /// Repeats a notice for as long as the silo runs. The late notices of a queue take turns, so that a long outage
+    /// does not pile up calls.
+    /// </summary>
     public async Task NotifyAsync(StreamHost host, StreamId stream, SubscriptionStart? start)
     {
-        for (var attempt = 1; attempt <= Attempts; attempt++)
+        SemaphoreSlim? turn = null;
+        for (var attempt = 1; !_isDisposed; attempt++)
         {
+            var queue = host.Limits.FirstQueueOf(stream);
             try
             {
-                var queue = host.Limits.FirstQueueOf(stream);
                 await QueueMap.GetQueue(services.GetRequiredService<IGrainFactory>(), host.Provider.Name, queue)
                     .SubscribedAsync(stream, start);
-                return;
+                break;
             }
-            catch (Exception failure) when (attempt == Attempts || failure is ObjectDisposedException)
+            catch (Exception failure) when (attempt == EarlyAttempts)
             {
                 LogNotNotified(stream, failure.Message);
-                return;
+                turn = _turns.GetOrAdd((host, queue), static _ => new(1));
+                await turn.WaitAsync();
             }
             catch (Exception)
             {
                 await Task.Delay(RetryPause.After(attempt), host.Time);
             }
         }
+
+        turn?.Release();
     }
+
+    public void Dispose() => _isDisposed = true;
 
     private static SubscriptionStart Describe(StreamHost host, StreamId stream, GuidId subscription, Answer? answer) =>
         new(stream, subscription.Guid)
@@ -123,7 +138,7 @@ internal sealed partial class StartAnnouncement(
     }
 
     [LoggerMessage(4844, LogLevel.Warning,
-        "The queue of stream {Stream} could not be told of a new subscriber. If that has asked for a replay, it " +
-        "begins with the stream's next event. {Problem}")]
+        "The queue of stream {Stream} cannot be told of a new subscriber. The silo keeps trying, and a replay begins " +
+        "when the queue answers. {Problem}")]
     private partial void LogNotNotified(StreamId stream, string problem);
 }
