@@ -31,6 +31,9 @@ internal sealed partial class CasPaxosReminderTable(
     /// <remarks>The second argument is true for one that was just written, and false for one in a listing.</remarks>
     public Action<ReminderEntry, bool>? OnFirstTickOwed { get; set; }
 
+    /// <summary>Gets the reminders with a stored tick that was missed, and its time, when Orleans loads them.</summary>
+    public Action<ReminderEntry, DateTime>? OnTickMissed { get; set; }
+
     /// <summary>Throws for a reminder that Orleans would refuse only after it has been stored.</summary>
     public static void RequirePeriod(ReminderEntry entry)
     {
@@ -79,7 +82,7 @@ internal sealed partial class CasPaxosReminderTable(
             async stop =>
             {
                 var found = new List<ReminderEntry>();
-                var owing = RangeReads.IsService ? new List<ReminderEntry>() : null;
+                var owing = RangeReads.IsService ? new List<(ReminderRecord, ReminderEntry)>() : null;
                 if (onSilentTeam is not null && Obstacle is not null)
                 {
                     // Orleans' service would never start, and its callers would wait instead of learning the reason.
@@ -104,7 +107,7 @@ internal sealed partial class CasPaxosReminderTable(
                     await ReadAsync(all with { Through = _keys.Behind(end) }, found, owing, stop);
                 }
 
-                owing?.ForEach(entry => OnFirstTickOwed?.Invoke(entry, false));
+                owing?.ForEach(ReportOwed);
                 return OnlyRunnable(new(found));
             },
             cancellationToken));
@@ -157,34 +160,24 @@ internal sealed partial class CasPaxosReminderTable(
     }
 
     /// <summary>True if the reminder is stored unchanged, and no tick of it is known to have ended.</summary>
-    public Task<bool> OwesFirstTickAsync(ReminderEntry entry, CancellationToken cancellationToken) => _calls.RunAsync(
-        async stop =>
-        {
-            var key = _keys.Of(entry.GrainId, entry.ReminderName);
-            return FindOwing(key, await registers.ReadAsync(key, timeout, stop), entry) is not null;
-        },
+    public Task<bool> OwesFirstTickAsync(ReminderEntry entry, CancellationToken cancellationToken) => AmendAsync(
+        entry.GrainId, entry.ReminderName, record => Owes(record, entry) ? record : null, cancellationToken);
+
+    /// <summary>Stores that the first tick has come.</summary>
+    public Task SettleFirstTickAsync(ReminderEntry entry, CancellationToken cancellationToken) => AmendAsync(
+        entry.GrainId,
+        entry.ReminderName,
+        record => Owes(record, entry) ? record with { OwesFirstTick = false } : null,
         cancellationToken);
 
-    /// <summary>Stores that the first tick has come. The ETag stays, because the grain may hold it.</summary>
-    public Task SettleFirstTickAsync(ReminderEntry entry, CancellationToken cancellationToken) => _calls.RunAsync(
-        async stop =>
-        {
-            var key = _keys.Of(entry.GrainId, entry.ReminderName);
-            var seen = await registers.ReadAsync(key, timeout, stop);
-            while (FindOwing(key, seen, entry) is { } record)
-            {
-                var change = new Change.CompareAndSwap(seen.ETag, (record with { OwesFirstTick = false }).Encode());
-                if (await registers.DecideAsync(key, change, timeout, stop) is not Outcome.Refused refused)
-                {
-                    break;
-                }
+    /// <summary>Stores a missed tick, unless one is stored. False if the reminder is gone, or begins later.</summary>
+    public Task<bool> StoreMissedTickAsync(GrainId grain, string name, DateTime time, CancellationToken stop) =>
+        AmendAsync(
+            grain, name, one => one.StartAt <= time ? one with { MissedTick = one.MissedTick ?? time } : null, stop);
 
-                seen = refused.Current;
-            }
-
-            return true;
-        },
-        cancellationToken);
+    /// <summary>Removes the missed tick. Of several callers, only one gets true.</summary>
+    public Task<bool> TakeMissedTickAsync(GrainId grain, string name, CancellationToken stop) =>
+        AmendAsync(grain, name, static one => one.MissedTick is null ? null : one with { MissedTick = null }, stop);
 
     /// <summary>Stores the marker of a removal, unless the reminder has a register.</summary>
     public Task TryMarkAsync(GrainId grainId, string reminderName, CancellationToken cancellationToken) =>
@@ -209,11 +202,47 @@ internal sealed partial class CasPaxosReminderTable(
 
     private static bool HasReminder(Snapshot seen) => seen.Exists && !seen.Payload.IsEmpty;
 
-    private static ReminderRecord? FindOwing(RegisterKey key, Snapshot seen, ReminderEntry entry) =>
-        HasReminder(seen) && ReminderRecord.Read(key, seen.Payload) is { OwesFirstTick: true } record
-            && record.ETag == entry.ETag
-                ? record
-                : null;
+    private static bool Owes(ReminderRecord record, ReminderEntry entry) =>
+        record.OwesFirstTick && record.ETag == entry.ETag;
+
+    private void ReportOwed((ReminderRecord Record, ReminderEntry Entry) owing)
+    {
+        if (owing.Record.OwesFirstTick)
+        {
+            OnFirstTickOwed?.Invoke(owing.Entry, false);
+        }
+        else if (owing.Record.MissedTick is { } time)
+        {
+            OnTickMissed?.Invoke(owing.Entry, time);
+        }
+    }
+
+    /// <summary>
+    /// Changes what a reminder owes. Its ETag stays, because the grain may hold it. Returns false if the reminder is
+    /// gone, or if the function returns null. An equal record is not written.
+    /// </summary>
+    private Task<bool> AmendAsync(
+        GrainId grain, string name, Func<ReminderRecord, ReminderRecord?> amend, CancellationToken cancellationToken) =>
+        _calls.RunAsync(
+            async stop =>
+            {
+                var key = _keys.Of(grain, name);
+                var seen = await registers.ReadAsync(key, timeout, stop);
+                while (HasReminder(seen) && ReminderRecord.Read(key, seen.Payload) is var old && amend(old) is { } next)
+                {
+                    var change = new Change.CompareAndSwap(seen.ETag, next.Encode());
+                    if (next == old
+                        || await registers.DecideAsync(key, change, timeout, stop) is not Outcome.Refused refused)
+                    {
+                        return true;
+                    }
+
+                    seen = refused.Current;
+                }
+
+                return false;
+            },
+            cancellationToken);
 
     private Task<bool> TryCreateAsync(RegisterKey key, byte[] value, CancellationToken cancellationToken) =>
         _calls.RunAsync(
@@ -279,7 +308,10 @@ internal sealed partial class CasPaxosReminderTable(
     /// Reads the reminders of a listing. Unreadable ones are skipped and logged, so that the others still work.
     /// </summary>
     private async Task ReadAsync(
-        ListQuery query, List<ReminderEntry> found, List<ReminderEntry>? owing, CancellationToken cancellationToken)
+        ListQuery query,
+        List<ReminderEntry> found,
+        List<(ReminderRecord, ReminderEntry)>? owing,
+        CancellationToken cancellationToken)
     {
         var readable = registers.ListReadableAsync(
             query with { WithValues = true },
@@ -300,9 +332,9 @@ internal sealed partial class CasPaxosReminderTable(
                 }
 
                 found.Add(entry);
-                if (record.OwesFirstTick)
+                if (record.OwesFirstTick || record.MissedTick is not null)
                 {
-                    owing?.Add(entry);
+                    owing?.Add((record, entry));
                 }
             }
             catch (InvalidDataException failure)

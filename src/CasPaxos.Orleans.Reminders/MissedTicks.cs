@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Reminders.Diagnostics;
@@ -9,24 +8,30 @@ namespace CasPaxos.Orleans;
 
 /// <summary>
 /// Repeats the ticks that have failed because no active silo had the class of their grain (rule F15). Orleans would
-/// wait for the next tick, which may be a month later. It keeps one tick of each reminder, and only in memory.
+/// wait for the next tick, which may be a month later. It keeps one tick of each reminder, and stores it in the
+/// reminder's register while the class is absent. So several silos may know a tick, and the one that takes it out of
+/// the register delivers it.
 /// </summary>
 /// <remarks>A call filter could do that too, but would slow down all calls of the silo.</remarks>
 internal sealed partial class MissedTicks(
-    IServiceProvider services, GrainPresence presence, ILocalSiloDetails silo, ILogger<MissedTicks> logger)
-    : IObserver<ReminderEvents.ReminderEvent>, IDisposable
+    IServiceProvider services,
+    ReminderMove tables,
+    GrainPresence presence,
+    ILocalSiloDetails silo,
+    TimeProvider time,
+    ILogger<MissedTicks> logger) : IObserver<ReminderEvents.ReminderEvent>, IDisposable
 {
     private const int ParallelMax = 32;
 
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
 
+    /// <summary>The class of a silo that has crashed counts as present until that silo is evicted.</summary>
+    private static readonly TimeSpan EvictionTime = TimeSpan.FromMinutes(2);
+
     private readonly ConcurrentDictionary<(GrainId Grain, string Name), Tick> _missed = [];
 
     /// <summary>Needs no disposal, because it has no timer.</summary>
     private readonly CancellationTokenSource _stop = new();
-
-    /// <summary>The class of a silo that has crashed counts as present until that silo is evicted.</summary>
-    public TimeSpan EvictionTime { get; set; } = TimeSpan.FromMinutes(2);
 
     /// <summary>True if no tick is kept.</summary>
     public bool IsEmpty => _missed.IsEmpty;
@@ -44,17 +49,23 @@ internal sealed partial class MissedTicks(
         }
     }
 
-    /// <summary>Begins before the silo's first tick.</summary>
-    public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
-        nameof(MissedTicks),
-        ServiceLifecycleStage.ApplicationServices,
-        _ =>
-        {
-            Detached.Run(RunAsync).Ignore();
-            _stop.Token.Register(ReminderEvents.AllEvents.Subscribe(this).Dispose);
-            return Task.CompletedTask;
-        },
-        _ => _stop.CancelAsync());
+    /// <summary>Begins before Orleans loads reminders.</summary>
+    public void Participate(ISiloLifecycle lifecycle)
+    {
+        tables.Plain.OnTickMissed = (entry, missed) => _missed.TryAdd(
+            (entry.GrainId, entry.ReminderName),
+            new(new(entry.StartAt, entry.Period, missed), time.GetTimestamp()) { WasAbsent = true, IsStored = true });
+        lifecycle.Subscribe(
+            nameof(MissedTicks),
+            ServiceLifecycleStage.ApplicationServices,
+            _ =>
+            {
+                Detached.Run(RunAsync).Ignore();
+                _stop.Token.Register(ReminderEvents.AllEvents.Subscribe(this).Dispose);
+                return Task.CompletedTask;
+            },
+            _ => _stop.CancelAsync());
+    }
 
     public void OnNext(ReminderEvents.ReminderEvent value)
     {
@@ -63,9 +74,10 @@ internal sealed partial class MissedTicks(
         {
             Keep(tick.GrainId, tick.ReminderName, tick.Status, tick.Exception);
         }
-        else if (value is ReminderEvents.TickCompleted && !_missed.IsEmpty)
+        else if (value is ReminderEvents.TickCompleted
+            && _missed.TryGetValue((value.GrainId, value.ReminderName), out var earlier))
         {
-            _missed.TryRemove((value.GrainId, value.ReminderName), out _);
+            earlier.IsOutdated = true;
         }
     }
 
@@ -81,7 +93,7 @@ internal sealed partial class MissedTicks(
 
     private async Task RunAsync()
     {
-        using var timer = new PeriodicTimer(LookInterval);
+        using var timer = new PeriodicTimer(LookInterval, time);
         var options = new ParallelOptions { MaxDegreeOfParallelism = ParallelMax, CancellationToken = _stop.Token };
         while (await timer.WaitForNextTickAsync(_stop.Token))
         {
@@ -132,8 +144,12 @@ internal sealed partial class MissedTicks(
 
         if (isAbsent || IsUndelivered(failure))
         {
-            var wasAbsent = isAbsent || _missed.GetValueOrDefault((grain, name)) is { WasAbsent: true };
-            _missed[(grain, name)] = new(status) { WasAbsent = wasAbsent, HasTimedOut = failure is TimeoutException };
+            var earlier = _missed.GetValueOrDefault((grain, name));
+            _missed[(grain, name)] = new(status, time.GetTimestamp())
+            {
+                WasAbsent = isAbsent || earlier is { WasAbsent: true, IsOutdated: false },
+                HasTimedOut = failure is TimeoutException,
+            };
         }
     }
 
@@ -141,18 +157,37 @@ internal sealed partial class MissedTicks(
     {
         var ((grain, name), tick) = missed;
         var absence = presence.FindAbsence(grain.Type);
-        if (absence < presence.Patience)
+        try
         {
-            (tick.WasAbsent, tick.Since) = (true, Stopwatch.GetTimestamp());
+            if (absence < presence.Patience && !tick.IsOutdated)
+            {
+                tick.WasAbsent = true;
+                tick.Since = time.GetTimestamp();
+                tick.IsStored ??=
+                    await tables.Plain.StoreMissedTickAsync(grain, name, tick.Status.CurrentTickTime, stop);
+            }
+            else if (absence is null && tick is { WasAbsent: true, IsOutdated: false })
+            {
+                await DeliverAsync(missed, stop);
+            }
+            else if (absence is not null || tick.IsOutdated || time.GetElapsedTime(tick.Since) > EvictionTime)
+            {
+                await (tick.WasAbsent ? tables.Plain.TakeMissedTickAsync(grain, name, stop) : Task.CompletedTask);
+                _missed.TryRemove(missed);
+            }
         }
-        else if (absence is null && tick.WasAbsent)
+        catch (Exception failure) when (!stop.IsCancellationRequested)
         {
-            await DeliverAsync(missed, stop);
+            LogPostponed(failure, name, grain);
         }
-        else if (absence is not null || Stopwatch.GetElapsedTime(tick.Since) > EvictionTime)
-        {
-            _missed.TryRemove(missed);
-        }
+    }
+
+    /// <summary>False if another silo has taken the tick. After a failure, it counts as this silo's.</summary>
+    private async Task<bool> TakeAsync(GrainId grain, string name, Tick tick, CancellationToken stop)
+    {
+        var isShared = tick.IsStored is true;
+        tick.IsStored = null;
+        return await tables.Plain.TakeMissedTickAsync(grain, name, stop) || !isShared;
     }
 
     /// <summary>The tick stays until it has reached its grain, so a silo that is not ready yet loses none.</summary>
@@ -164,7 +199,8 @@ internal sealed partial class MissedTicks(
         {
             // The reminder may have been removed meanwhile, registered again for another time, or have ticked.
             if (await services.GetRequiredService<IReminderTable>().ReadRow(grain, name, stop) is { } entry
-                && entry.StartAt <= tick.Status.CurrentTickTime && _missed.GetValueOrDefault(missed.Key) == tick)
+                && entry.StartAt <= tick.Status.CurrentTickTime && _missed.GetValueOrDefault(missed.Key) == tick
+                && await TakeAsync(grain, name, tick, stop) && !tick.IsOutdated)
             {
                 wasSent = true;
                 await services.GetRequiredService<IGrainFactory>().GetGrain<IRemindable>(grain)
@@ -174,7 +210,7 @@ internal sealed partial class MissedTicks(
         catch (Exception failure) when (!stop.IsCancellationRequested)
         {
             if ((!wasSent || IsUnreachable(failure) || presence.FindAbsence(grain.Type) is not null)
-                && Stopwatch.GetElapsedTime(tick.Since) < EvictionTime)
+                && time.GetElapsedTime(tick.Since) < EvictionTime)
             {
                 return;
             }
@@ -183,7 +219,7 @@ internal sealed partial class MissedTicks(
             if (failure is TimeoutException)
             {
                 // It is repeated only if its silo has died, and its class goes away again.
-                _missed.TryUpdate(missed.Key, new(tick.Status) { HasTimedOut = true }, tick);
+                _missed.TryUpdate(missed.Key, new(tick.Status, time.GetTimestamp()) { HasTimedOut = true }, tick);
                 return;
             }
         }
@@ -191,18 +227,24 @@ internal sealed partial class MissedTicks(
         _missed.TryRemove(missed);
     }
 
-    private sealed class Tick(TickStatus status)
+    private sealed class Tick(TickStatus status, long since)
     {
         public TickStatus Status => status;
 
         /// <summary>When it has failed, or when its class was last seen to be absent.</summary>
-        public long Since { get; set; } = Stopwatch.GetTimestamp();
+        public long Since { get; set; } = since;
 
         /// <summary>Only then is it repeated. Orleans does not repeat other ticks that have failed either.</summary>
         public bool WasAbsent { get; set; }
 
         /// <summary>True from a timeout until the silos with its class are asked whether they live.</summary>
         public bool HasTimedOut { get; set; }
+
+        /// <summary>Null until it is written, and after it is taken. False if its reminder has no register.</summary>
+        public bool? IsStored { get; set; }
+
+        /// <summary>True if a later tick has completed.</summary>
+        public bool IsOutdated { get; set; }
     }
 
     [LoggerMessage(3024, LogLevel.Warning,
@@ -212,4 +254,8 @@ internal sealed partial class MissedTicks(
 
     [LoggerMessage(3025, LogLevel.Error, "The late tick of the reminder '{Name}' of grain {Grain} has failed.")]
     private partial void LogFailed(Exception failure, string name, GrainId grain);
+
+    [LoggerMessage(3028, LogLevel.Debug,
+        "The late tick of the reminder '{Name}' of grain {Grain} waits for the reminder table.")]
+    private partial void LogPostponed(Exception failure, string name, GrainId grain);
 }

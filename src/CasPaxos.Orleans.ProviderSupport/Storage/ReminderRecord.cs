@@ -28,6 +28,13 @@ internal sealed record ReminderRecord(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool OwesFirstTick { get; init; }
 
+    /// <summary>
+    /// The time of a tick that waits for the class of its grain (rule F15); null for none. A silo that does not know
+    /// the property ignores it.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public DateTime? MissedTick { get; init; }
+
     public byte[] Encode() => JsonSerializer.SerializeToUtf8Bytes(this, Json);
 
     /// <summary>Decodes the value of a register.</summary>

@@ -56,7 +56,8 @@ public static class CasPaxosReminderExtensions
         ProviderHosts.AddTo(services, static provider => provider.GetService<IReminderTable>());
         services.TryAddSingleton(Make);
         GrainPresence.AddTo(services);
-        services.TryAddSingleton<MissedTicks>();
+        services.TryAddSingleton(
+            static provider => ActivatorUtilities.CreateInstance<MissedTicks>(provider, TimeProvider.System));
         services.TryAddSingleton<FirstTicks>();
         services.TryAddEnumerable(
             ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, MoveUnlessReplaced>());

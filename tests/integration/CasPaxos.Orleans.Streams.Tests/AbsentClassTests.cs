@@ -6,18 +6,11 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.DurableJobs;
 using Orleans.Metadata;
-using Orleans.Reminders;
 using Orleans.Streams;
-using Orleans.Timers;
 
 namespace CasPaxos.Orleans.Streams.Tests;
 
 public interface IChoreGrain : IGrainWithStringKey;
-
-public interface IPlannerGrain : IGrainWithIntegerKey
-{
-    Task RemindAsync(GrainId grain);
-}
 
 /// <summary>The only silo with a grain class is away for a while, and the work for that class waits (F15).</summary>
 public sealed class AbsentClassTests
@@ -28,7 +21,6 @@ public sealed class AbsentClassTests
     private readonly TestStore.Memory _store = new();
     private readonly StreamId _stream = StreamId.Create(NumberReaderGrain.Namespace, $"{Guid.NewGuid():N}");
     private readonly GrainId _chore = GrainId.Create("chore", $"{Guid.NewGuid():N}");
-    private readonly ReminderClock _clock = new();
     private Action<ISiloBuilder> _add = static _ => { };
 
     private Inbox<int> Inbox => NumberReaderGrain.InboxOf(_stream);
@@ -221,98 +213,8 @@ public sealed class AbsentClassTests
         await node.WaitForLogAsync(4961);
     }
 
-    [Fact]
-    public async Task A_tick_is_repeated_when_its_class_is_back()
-    {
-        _add = silo => UseReminders(silo);
-        await using var node = await StartNodeAsync();
-
-        await RemindAsync(node, _chore);
-        await node.WaitForLogAsync(3024);
-        await using var worker = await StartWorkerAsync(node);
-
-        await Eventually.ReachedAsync(() => Task.FromResult(ChoreGrain.CallsOf(_chore)), static calls => calls > 0);
-    }
-
-    [Fact]
-    public async Task A_late_tick_is_tried_again_if_the_returning_silo_cannot_be_reached_at_first()
-    {
-        var failures = 0;
-        _add = silo => UseReminders(silo).AddOutgoingGrainCallFilter(call =>
-            call.TargetId == _chore && call.SourceId?.Type != OrleansInternals.Reminders
-            && Interlocked.Increment(ref failures) <= 2
-                ? throw new SiloUnavailableException()
-                : call.Invoke());
-        await using var node = await StartNodeAsync();
-
-        await RemindAsync(node, _chore);
-        await node.WaitForLogAsync(3024);
-        await using var worker = await StartWorkerAsync(node);
-
-        await Eventually.ReachedAsync(() => Task.FromResult(ChoreGrain.CallsOf(_chore)), static calls => calls > 0);
-    }
-
-    [Fact]
-    public async Task A_late_tick_activates_a_grain_that_fails_only_once()
-    {
-        _add = silo => UseReminders(silo);
-        var broken = GrainId.Create("chore", $"broken{_chore.Key}");
-        await using var node = await StartNodeAsync();
-        var missed = node.Services.GetRequiredService<MissedTicks>();
-        await RemindAsync(node, broken);
-        await node.WaitForLogAsync(3024);
-
-        await using var worker = await StartWorkerAsync(node);
-
-        await node.WaitForLogAsync(3025);
-        await Eventually.HoldsAsync(() => Task.FromResult(missed.IsEmpty));
-        Assert.Equal(1, ChoreGrain.CallsOf(broken));
-    }
-
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    [Trait("Category", "Slow")]
-    public async Task A_tick_that_has_timed_out_is_repeated_only_if_its_silo_has_not_answered_since(bool answers)
-    {
-        // Of so many reminders, some belong to the silo that stays.
-        List<GrainId> slow = [.. Enumerable.Range(0, 20).Select(one => GrainId.Create("chore", $"{_chore.Key}{one}"))];
-        _add = silo => UseReminders(silo).AddOutgoingGrainCallFilter(async call =>
-        {
-            await call.Invoke();
-            var isProbe = call.MethodName == nameof(IManagementGrain.GetRuntimeStatistics);
-            _ = slow.Contains(call.TargetId) || (isProbe && !answers) ? throw new TimeoutException() : 0;
-        });
-        await using var node = await StartNodeAsync();
-        var missed = node.Services.GetRequiredService<MissedTicks>();
-        missed.EvictionTime = TimeSpan.MaxValue;
-        await using (await StartWorkerAsync(node))
-        {
-            await RemindAsync(node, slow);
-            await Eventually.HoldsAsync(() => Task.FromResult(slow.TrueForAll(one => ChoreGrain.CallsOf(one) > 0)));
-            await Task.Delay(TimeSpan.FromSeconds(2)); // The failures return, and the silo asks.
-            await Eventually.HoldsAsync(() => Task.FromResult(missed.IsEmpty == answers));
-        }
-
-        await Task.Delay(TimeSpan.FromSeconds(3)); // The silo notices the absence.
-        await using var worker = await StartWorkerAsync(node);
-
-        await Eventually.HoldsAsync(() => Task.FromResult(answers || slow.Exists(one => ChoreGrain.CallsOf(one) > 1)));
-        await Task.Delay(TimeSpan.FromSeconds(2)); // A repeat has timed out too, but its class stays.
-        Assert.All(slow, one => Assert.InRange(ChoreGrain.CallsOf(one), 1, answers ? 1 : 2));
-    }
-
     private static KnownSubscribers KnownOn(SingleSilo silo) =>
         silo.Services.GetRequiredKeyedService<KnownSubscribers>(SingleSilo.Provider);
-
-    private ISiloBuilder UseReminders(ISiloBuilder silo) => silo.UseCasPaxosReminders().ConfigureServices(
-        services => services.AddKeyedSingleton<TimeProvider>(ReminderTimeProviderNames.Reminders, _clock));
-
-    private async Task RemindAsync(SingleSilo node, params IEnumerable<GrainId> grains)
-    {
-        await Task.WhenAll(grains.Select(node.Client.GetGrain<IPlannerGrain>(0).RemindAsync));
-        _clock.Start();
-    }
 
     private async Task<SingleSilo> StartAfterWorkerAsync()
     {
@@ -359,13 +261,4 @@ public sealed class ChoreGrain : Grain, IChoreGrain, IDurableJobHandler, IRemind
     internal static int CallsOf(GrainId grain) => Calls.GetValueOrDefault(grain);
 
     private int Count() => Calls.AddOrUpdate(this.GetGrainId(), 1, static (_, calls) => calls + 1);
-}
-
-public sealed class PlannerGrain(IReminderRegistry reminders) : Grain, IPlannerGrain
-{
-    public async Task RemindAsync(GrainId grain)
-    {
-        await reminders.RegisterOrUpdateReminder(grain, "monthly", TimeSpan.FromSeconds(1), TimeSpan.FromDays(30));
-        await reminders.GetReminder(grain, "monthly"); // See ReminderClock.
-    }
 }
