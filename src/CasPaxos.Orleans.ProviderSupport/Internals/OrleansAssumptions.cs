@@ -1,8 +1,10 @@
 using System.Collections;
 using System.Net;
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using Orleans.Core;
 using Orleans.Metadata;
+using Orleans.Runtime.Messaging;
 using static CasPaxos.Orleans.OrleansInternals;
 
 namespace CasPaxos.Orleans;
@@ -48,6 +50,9 @@ internal static class OrleansAssumptions
                 .Any(static one => one.ParameterType == typeof(IEnumerable<IOutgoingGrainCallFilter>))),
         new("Orleans.Reminders", "Orleans.IReminderService", "keep clients from changing reminders", static type =>
             Reminders == ServiceTypeOf(type)),
+        new("Orleans.Connections.Security", TlsMiddleware, "learn whether its ports have TLS", static type =>
+            RuntimeHelpers.GetUninitializedObject(type) is IConnectionMiddleware step
+            && TlsFinder.IsIn(services: null!, pipeline => pipeline.UseMiddleware(step))),
     ];
 
     private static IEnumerable<OrleansAssumption> OfStreams()

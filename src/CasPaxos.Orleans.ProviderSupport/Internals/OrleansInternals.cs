@@ -47,6 +47,9 @@ internal static class OrleansInternals
     public const string SiloManifestMethod = "GetSiloManifest";
     public const string AdoNetStorage = "Orleans.Storage.AdoNetGrainStorage";
 
+    /// <summary>The step of an inbound connection that demands TLS. See <see cref="TlsFinder"/>.</summary>
+    public const string TlsMiddleware = "Orleans.Connections.Security.TlsServerConnectionMiddleware";
+
     /// <summary>The service that lists the grain types. A client calls it when it connects.</summary>
     public static GrainType Manifest { get; } = GrainType.Create("sys.svc.manifest");
 

@@ -1,10 +1,7 @@
 using System.Net;
-using System.Reflection;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using Orleans.Connections.Security;
 using Orleans.Runtime.Messaging;
 
 namespace CasPaxos.Orleans.Connections;
@@ -22,7 +19,7 @@ internal sealed record SiloPort(string Name, IPEndPoint? OpenAddress, Func<bool>
         return new(
             "the port for silos",
             IfOpen(endpoints.SiloListeningEndpoint ?? Advertised(endpoints, endpoints.SiloPort)),
-            () => UsesTls(services, ConnectionsOf(services).ConfigureSiloInboundBuilder));
+            () => TlsFinder.IsIn(services, ConnectionsOf(services).ConfigureSiloInboundBuilder));
     }
 
     /// <summary>Orleans' port for clients.</summary>
@@ -33,7 +30,7 @@ internal sealed record SiloPort(string Name, IPEndPoint? OpenAddress, Func<bool>
         return new(
             "the gateway",
             IfOpen(endpoints.GatewayListeningEndpoint ?? advertised),
-            () => UsesTls(services, ConnectionsOf(services).ConfigureGatewayInboundBuilder));
+            () => TlsFinder.IsIn(services, ConnectionsOf(services).ConfigureGatewayInboundBuilder));
     }
 
     /// <summary>Returns an address if other machines can reach it; otherwise null.</summary>
@@ -50,32 +47,4 @@ internal sealed record SiloPort(string Name, IPEndPoint? OpenAddress, Func<bool>
     private static SiloConnectionOptions.ISiloConnectionBuilderOptions ConnectionsOf(IServiceProvider services) =>
         services.GetRequiredService<IOptions<SiloConnectionOptions>>().Value;
 #pragma warning restore CA1859
-
-    /// <summary><c>UseTls</c> leaves no options behind, only a step in the pipeline of connections.</summary>
-    private static bool UsesTls(IServiceProvider services, Action<IConnectionBuilder> configure)
-    {
-        var pipeline = new TlsFinder(services);
-        configure(pipeline);
-        return pipeline.HasTls;
-    }
-
-    private sealed class TlsFinder(IServiceProvider services) : IConnectionBuilder
-    {
-        private const BindingFlags Any = BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance;
-
-        public bool HasTls { get; private set; }
-
-        public IServiceProvider ApplicationServices => services;
-
-        /// <summary>Orleans adds a middleware as a closure over it.</summary>
-        public IConnectionBuilder Use(Func<ConnectionDelegate, ConnectionDelegate> middleware)
-        {
-            HasTls |= middleware.Target is { } closure && closure.GetType().GetFields(Any).Any(one =>
-                one.GetValue(closure) is IConnectionMiddleware step
-                && step.GetType().Assembly == typeof(TlsOptions).Assembly);
-            return this;
-        }
-
-        public ConnectionDelegate Build() => static _ => Task.CompletedTask;
-    }
 }
