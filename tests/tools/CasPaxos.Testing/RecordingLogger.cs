@@ -6,11 +6,14 @@ namespace CasPaxos.Testing;
 /// <summary>Records the log events of all levels. As a provider, it records those of all categories.</summary>
 public class RecordingLogger : ILogger, ILoggerProvider
 {
-    private readonly ConcurrentQueue<(int Id, string Message)> _events = new();
+    private readonly ConcurrentQueue<(int Id, string Message, Exception? Failure)> _events = new();
 
     public IEnumerable<int> Ids => _events.Select(static one => one.Id);
 
     public IEnumerable<string> Messages => _events.Select(static one => one.Message);
+
+    /// <summary>The messages with the whole text of their exceptions, as a log file has them.</summary>
+    public IEnumerable<string> Lines => _events.Select(static one => $"{one.Message} {one.Failure}");
 
     public void Clear() => _events.Clear();
 
@@ -26,7 +29,8 @@ public class RecordingLogger : ILogger, ILoggerProvider
         EventId eventId,
         TState state,
         Exception? exception,
-        Func<TState, Exception?, string> formatter) => _events.Enqueue((eventId.Id, formatter(state, exception)));
+        Func<TState, Exception?, string> formatter) =>
+        _events.Enqueue((eventId.Id, formatter(state, exception), exception));
 
     public void Dispose() => GC.SuppressFinalize(this);
 }
