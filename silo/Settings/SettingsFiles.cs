@@ -14,7 +14,9 @@ internal static class SettingsFiles
     public static void CheckSizes(string folder)
     {
         if (new DirectoryInfo(folder).EnumerateFiles(Names)
-            .FirstOrDefault(static file => file.Length > SmallFile.DocumentBytesMax) is { } large)
+            .Select(static file => file.ResolveLinkTarget(returnFinalTarget: true) as FileInfo ?? file)
+            .FirstOrDefault(static file => file is { Exists: true, Length: > SmallFile.DocumentBytesMax })
+            is { } large)
         {
             throw new SettingsException([$"{large}: {new FileTooLargeException(SmallFile.DocumentBytesMax).Message}"]);
         }

@@ -113,6 +113,11 @@ public sealed class SettingsFileTests : IDisposable
         Assert.Matches("appsettings.json.*16,777,216 bytes", said);
         Assert.Equal(ExitCodes.WrongSettings, exitCode);
         Assert.Throws<SettingsException>(() => SettingsFiles.CheckSizes(_scope.PathOf()));
+
+        // Kubernetes mounts settings as links, which are short themselves.
+        File.Move(_scope.PathOf("appsettings.json"), _scope.PathOf("mounted"));
+        File.CreateSymbolicLink(_scope.PathOf("appsettings.json"), "mounted");
+        Assert.Throws<SettingsException>(() => SettingsFiles.CheckSizes(_scope.PathOf()));
     }
 
     [Theory]

@@ -48,12 +48,17 @@ internal sealed class ScratchStream(FileStream file) : Stream
 
     public override void Write(ReadOnlySpan<byte> buffer)
     {
-        var rented = ArrayPool<byte>.Shared.Rent(buffer.Length);
-        var copy = rented.AsSpan(0, buffer.Length);
-        buffer.CopyTo(copy);
-        Transform(copy, Position);
-        RandomAccess.Write(_handle, copy, Position);
-        Position += copy.Length;
+        var rented = ArrayPool<byte>.Shared.Rent(SliceBytes);
+        while (!buffer.IsEmpty)
+        {
+            var copy = rented.AsSpan(0, Math.Min(buffer.Length, SliceBytes));
+            buffer[..copy.Length].CopyTo(copy);
+            Transform(copy, Position);
+            RandomAccess.Write(_handle, copy, Position);
+            Position += copy.Length;
+            buffer = buffer[copy.Length..];
+        }
+
         ArrayPool<byte>.Shared.Return(rented);
     }
 

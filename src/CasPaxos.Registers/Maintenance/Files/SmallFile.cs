@@ -29,9 +29,14 @@ internal static class SmallFile
     /// <inheritdoc cref="ReadText(string, int)"/>
     public static string ReadText(Stream file, int bytesMax) => Decode(ReadBytes(file, bytesMax));
 
-    /// <summary>Counts what it reads, because a pipe or a device has no length.</summary>
+    /// <summary>Also counts what it reads, because a pipe or a device has no length.</summary>
     private static byte[] ReadBytes(Stream file, int bytesMax)
     {
+        if (file.CanSeek && file.Length > bytesMax)
+        {
+            throw new FileTooLargeException(bytesMax);
+        }
+
         using var bytes = new MemoryStream();
         Span<byte> buffer = stackalloc byte[4096];
         while (file.Read(buffer) is > 0 and var count)
