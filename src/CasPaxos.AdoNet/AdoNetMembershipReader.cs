@@ -10,13 +10,12 @@ namespace CasPaxos.AdoNet;
 /// of <c>client.sql</c> if the login may not select from them. Safe for concurrent use.
 /// </summary>
 internal sealed class AdoNetMembershipReader(AdoNetDatabase database, AdoNetLimits limits, SlotFacts facts)
-    : IDisposable
+    : IMembershipReader
 {
     private ReplicaSession? _idle;
     private volatile bool _usesView;
     private volatile bool _isDisposed;
 
-    /// <summary>Returns what the database has accepted. Problems are returned as facts, and not thrown.</summary>
     public async Task<(SlotFacts Facts, AcceptorRow? Row)> ReadAsync(RegisterKey key, CancellationToken stop)
     {
         try

@@ -18,7 +18,6 @@ internal sealed class CasPaxosGatewayList(
     IDisposable
 {
     private readonly MembershipReader _reader = new(options.Value, new MembershipKeys(cluster.Value).Table, services);
-    private readonly RegisterKey _table = new MembershipKeys(cluster.Value).Table;
 
     public override Task InitializeGatewayListProviderAsync(CancellationToken cancellationToken = default) =>
         _reader.ReadAsync(options.Value.StartTimeout, cancellationToken);
@@ -26,5 +25,6 @@ internal sealed class CasPaxosGatewayList(
     public void Dispose() => _reader.Dispose();
 
     protected override async Task<IReadOnlyList<(Uri Uri, int Zone)>> FindAsync(CancellationToken cancellationToken) =>
-        MembershipRecord.Decode(_table, await _reader.ReadAsync(options.Value.Timeout, cancellationToken)).Gateways;
+        MembershipRecord.Decode(_reader.Key, await _reader.ReadAsync(options.Value.Timeout, cancellationToken))
+            .Gateways;
 }

@@ -6,7 +6,7 @@ namespace CasPaxos.Postgres;
 
 /// <summary>Reads a register of the membership from one database, and needs no right to write.</summary>
 internal sealed class PostgresMembershipReader(SlotDatabase database, PostgresAcceptorOptions options, SlotFacts facts)
-    : IDisposable
+    : IMembershipReader
 {
     private const string Rights =
         "Let an administrator run sql/postgres/client.sql, and: GRANT caspaxos_client TO the login.";
@@ -34,7 +34,6 @@ internal sealed class PostgresMembershipReader(SlotDatabase database, PostgresAc
     private readonly ConnectionPool _pool = ConnectionPool.Open(database, options, verify: null);
     private string? _working;
 
-    /// <summary>Returns what the database has accepted. Problems are returned as facts, and not thrown.</summary>
     public async Task<(SlotFacts Facts, AcceptorRow? Row)> ReadAsync(RegisterKey key, CancellationToken stop)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(stop);

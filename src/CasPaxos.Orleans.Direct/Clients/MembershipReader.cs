@@ -9,10 +9,13 @@ namespace CasPaxos.Orleans.Direct;
 /// <summary>
 /// Reads the membership table for a client, whose login need not be able to write. It returns the value with the
 /// greatest ballot in a quorum, and does not write it back. So it may return a value that is never chosen, and an older
-/// one afterwards. That is harmless for a list of gateways, because clients try them. Safe for concurrent use.
+/// one afterwards. That is harmless for a list of gateways, because clients try them (rule 13). Safe for
+/// concurrent use.
 /// </summary>
+/// <remarks>Tests pass replicas that are <c>opened</c> already, in place of those in the options.</remarks>
 #pragma warning disable CA2213 // The semaphore has no handle, and late callers still use it.
-internal sealed class MembershipReader(DirectRegisterOptions options, RegisterKey key, IServiceProvider services)
+internal sealed class MembershipReader(
+    DirectRegisterOptions options, RegisterKey key, IServiceProvider services, params ReadOnlyReplica[] opened)
     : IHealthSource, IDisposable
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(250);
@@ -22,14 +25,16 @@ internal sealed class MembershipReader(DirectRegisterOptions options, RegisterKe
 #pragma warning restore CA2213
 
     // Those in the options come first. Members that were found by their addresses follow.
-    private readonly List<ReadOnlyReplica> _replicas = [];
-    private IReadOnlyList<ISlotStore> _given = [];
+    private readonly List<ReadOnlyReplica> _replicas = [.. opened];
+    private IReadOnlyList<ISlotStore> _given = opened;
     private Guid? _clusterId = options.ClusterId;
     private volatile Members? _members;
     private HealthSources? _health;
     private bool _isDisposed;
 
     public string Name => "gateways";
+
+    public RegisterKey Key => key;
 
     /// <summary>Reads the table. Retries as long as waiting may help.</summary>
     /// <exception cref="RegisterGrainUnavailableException">No quorum has answered in that time.</exception>
@@ -146,7 +151,7 @@ internal sealed class MembershipReader(DirectRegisterOptions options, RegisterKe
         lock (_replicas)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
-            _replicas.Add(new(store, key));
+            _replicas.Add(new(store.Address, DatabaseStores.OpenForClient(store), key));
             return _replicas[^1];
         }
     }

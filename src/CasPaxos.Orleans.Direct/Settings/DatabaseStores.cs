@@ -57,6 +57,10 @@ internal static class DatabaseStores
             ? AdoNetSlotStore.Find(given, address, slot)
             : PostgresSlotStore.Find(given, address, slot);
 
+    /// <summary>Opens a database for a client, whose login may only read the membership.</summary>
+    public static IMembershipReader OpenForClient(ISlotStore store) =>
+        store is AdoNetSlotStore other ? other.OpenForClient() : ((PostgresSlotStore)store).OpenForClient();
+
     /// <summary>Opens a database for a salvage.</summary>
     /// <exception cref="ArgumentException">The connection string cannot be used.</exception>
     /// <exception cref="ClusterException">The database cannot be read, or holds no replica.</exception>
