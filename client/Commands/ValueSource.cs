@@ -78,21 +78,29 @@ internal sealed class ValueSource
 
     private static async Task<ReadOnlyMemory<byte>> ReadAsync(Stream stream, CancellationToken cancellationToken)
     {
-        using var bytes = new MemoryStream();
+        // A file has its length, so its buffer need not grow.
+        var length = stream.CanSeek ? stream.Length : 0;
+        RequireFit(length);
+        using var bytes = new MemoryStream((int)length);
         var buffer = new byte[81_920];
         int count;
 
         // WaitAsync is needed, because a read from a terminal ignores the token.
         while ((count = await stream.ReadAsync(buffer, cancellationToken).AsTask().WaitAsync(cancellationToken)) > 0)
         {
+            RequireFit(bytes.Length + count);
             bytes.Write(buffer, 0, count);
-            if (bytes.Length > BytesMax)
-            {
-                throw CommandFailedException.Usage($"A value has at most {BytesMax} bytes, and the limit of the " +
-                    "cluster may be lower (1 MiB if it is not set).");
-            }
         }
 
-        return bytes.ToArray();
+        return bytes.GetBuffer().AsMemory(0, (int)bytes.Length);
+    }
+
+    private static void RequireFit(long length)
+    {
+        if (length > BytesMax)
+        {
+            throw CommandFailedException.Usage($"A value has at most {BytesMax} bytes, and the limit of the " +
+                "cluster may be lower (1 MiB if it is not set).");
+        }
     }
 }
