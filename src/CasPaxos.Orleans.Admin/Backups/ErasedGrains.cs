@@ -46,8 +46,11 @@ internal static class ErasedGrains
     /// <summary>Gives a restored cluster the list, so that its imports, undos and backups know it too.</summary>
     public static Task InheritAsync(
         RegisterClient registers, IEnumerable<ExportHeader> backups, CancellationToken stop) =>
-        backups.Select(ForgottenNames.In).LastOrDefault(static names => names is not null) is { } newest
-            ? ForgottenNames.In(registers).UpdateAsync(found => found is null ? newest : null, stop)
+        backups.Select(ForgottenNames.In).OfType<ForgottenNames>().ToList() is [var first, .. var later]
+            ? ForgottenNames.In(registers).UpdateAsync(
+                found => later.Concat(found is null ? [] : [found])
+                    .Aggregate(first, (all, one) => all.Union(one, registers.Time.GetUtcNow())),
+                stop)
             : Task.CompletedTask;
 
     /// <summary>Returns each list of erased grains, with the time that the file has for it.</summary>
@@ -63,7 +66,8 @@ internal static class ErasedGrains
             // Another cluster may have been restored from an older backup, and has not taken part in the erasure. A
             // store may have been salvaged long after its last write.
             var isOwn = header.ClusterId == registers.Configuration.ClusterId && header.Kind != ExportKind.Salvage;
-            erasures.Add((present, isOwn ? moment : DateTimeOffset.MinValue));
+            erasures.Add(
+                isOwn ? (present, moment) : (present.Since(ForgottenNames.In(header)), DateTimeOffset.MinValue));
         }
 
         return erasures;

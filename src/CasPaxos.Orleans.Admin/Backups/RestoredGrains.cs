@@ -23,19 +23,16 @@ internal static class RestoredGrains
     private static async Task<DeactivatedSilos?> DeactivateAsync(
         RegisterClient registers, Stream file, ImportOptions options, CancellationToken stop)
     {
-        var services = await ListStartedAsync(registers, stop);
+        var declared = (await DeclaredKeys.In(registers).ReadAsync(stop)).Value?.Keys ?? [];
+        var services = await ListStartedAsync(registers, declared, stop);
         if (services.Count == 0)
         {
             return null;
         }
 
         var types = new HashSet<SelectedGrain>();
-        await FileGrains.VisitAsync(
-            file,
-            options,
-            (_, owner) => types.UnionWith(
-                owner.ListPossibleTypes().Select(type => new SelectedGrain(owner.Service, type, Key: null))),
-            stop);
+        var known = declared.Select(static key => key.Type).ToHashSet();
+        await FileGrains.VisitAsync(file, options, (_, owner) => types.UnionWith(ListTypes(owner, known)), stop);
         var (deactivation, answers) = (new Deactivation(registers), new List<DeactivatedSilos>());
         foreach (var some in types.Where(type => services.Contains(type.Service)).Chunk(UndoNotices.CountMax / 2))
         {
@@ -46,10 +43,17 @@ internal static class RestoredGrains
             answers.Min(static one => one.Confirmed), [.. answers.SelectMany(static one => one.Silent).Distinct()]);
     }
 
+    /// <summary>Unless a silo knows the longer type, a slash is part of a key. Each key would cost a notice.</summary>
+    private static IEnumerable<SelectedGrain> ListTypes(GrainOwner owner, HashSet<string> known) =>
+        from type in owner.ListPossibleTypes()
+        where type == owner.Id.Type
+            || (known.Contains(DeclaredKeys.NameOf(type)) && !$"{type}".Contains("]]/", StringComparison.Ordinal))
+        select new SelectedGrain(owner.Service, type, Key: null);
+
     /// <summary>A silo declares its classes as it starts, also if its membership is kept elsewhere.</summary>
-    private static async Task<HashSet<string>> ListStartedAsync(RegisterClient registers, CancellationToken stop)
+    private static async Task<HashSet<string>> ListStartedAsync(
+        RegisterClient registers, IEnumerable<DeclaredKey> declared, CancellationToken stop)
     {
-        var declared = (await DeclaredKeys.In(registers).ReadAsync(stop)).Value?.Keys ?? [];
         var membership = await registers.ListAllAsync(new ListQuery(ReservedKeys.Membership), stop).ToListAsync(stop);
         return
         [

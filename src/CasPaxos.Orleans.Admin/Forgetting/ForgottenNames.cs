@@ -25,7 +25,11 @@ internal sealed record ForgottenNames(IReadOnlyList<ForgottenName> Names)
 {
     public const int CountMax = 1000;
 
-    /// <summary>By digest: when the deletion has ended. It is missing before that, and from release 0.5.</summary>
+    /// <summary>
+    /// By digest: when the deletion has ended. It is missing before that, and from release 0.5. If another service
+    /// erases the same name, the earlier time moves to <see cref="OwnKeyOf"/>. Release 0.8 drops such keys, which only
+    /// makes an erasure look later.
+    /// </summary>
     public IReadOnlyDictionary<string, DateTimeOffset> Ended { get; init; } = new Dictionary<string, DateTimeOffset>();
 
     /// <summary>All names that are no longer in the list were forgotten before this time; null if it has all.</summary>
@@ -82,15 +86,25 @@ internal sealed record ForgottenNames(IReadOnlyList<ForgottenName> Names)
     {
         var others = Names.Where(one => one != name).ToList();
         var kept = others.TakeLast(CountMax - 1).ToList();
-        var times = kept.Where(one => one.Digest != name.Digest && Ended.ContainsKey(one.Digest))
-            .DistinctBy(static one => one.Digest).ToDictionary(static one => one.Digest, one => Ended[one.Digest]);
+        var times = new Dictionary<string, DateTimeOffset>();
+        foreach (var one in kept)
+        {
+            if (one.Digest == name.Digest || Ended.ContainsKey(OwnKeyOf(one)))
+            {
+                times[OwnKeyOf(one)] = FindEnd(one) ?? default;
+            }
+            else if (FindEnd(one) is { } end)
+            {
+                times[one.Digest] = end;
+            }
+        }
+
         if (ended is { } time)
         {
             times[name.Digest] = time;
         }
 
-        var dropped = others.SkipLast(kept.Count)
-            .Select(one => (DateTimeOffset?)Ended.GetValueOrDefault(one.Digest, now));
+        var dropped = others.SkipLast(kept.Count).Select(one => (DateTimeOffset?)(FindEnd(one) ?? now));
         return new([.. kept, name]) { Ended = times, DroppedBefore = dropped.Append(DroppedBefore).Max() };
     }
 
@@ -102,7 +116,7 @@ internal sealed record ForgottenNames(IReadOnlyList<ForgottenName> Names)
     {
         var names = Names.ToHashSet();
         return (grain, moment) => names.Count > 0 && ForgottenName.Of(grain) is var name && names.Contains(name)
-            && moment <= Ended.GetValueOrDefault(name.Digest, moment);
+            && moment <= (FindEnd(name) ?? moment);
     }
 
     /// <summary>
@@ -117,6 +131,19 @@ internal sealed record ForgottenNames(IReadOnlyList<ForgottenName> Names)
             Names = [.. Names.Where(name => !known.Contains(EntryOf(name)))],
             DroppedBefore = DroppedBefore == earlier?.DroppedBefore ? null : DroppedBefore,
         };
+    }
+
+    /// <summary>Adds the list of a later backup, whose cluster may have begun with an older list. Pure.</summary>
+    public ForgottenNames Union(ForgottenNames later, DateTimeOffset now)
+    {
+        var all = this with { DroppedBefore = new[] { DroppedBefore, later.DroppedBefore }.Max() };
+        foreach (var (name, ended) in later.Since(this).Names.Select(later.EntryOf))
+        {
+            var isOutdated = ended != default && Names.Contains(name) && ended < EntryOf(name).Item2;
+            all = isOutdated ? all : all.With(name, ended == default ? null : ended, now);
+        }
+
+        return all;
     }
 
     /// <param name="moment">The time of a backup.</param>
@@ -156,7 +183,14 @@ internal sealed record ForgottenNames(IReadOnlyList<ForgottenName> Names)
         return warnings;
     }
 
-    private (ForgottenName, DateTimeOffset) EntryOf(ForgottenName name) => (name, Ended.GetValueOrDefault(name.Digest));
+    private (ForgottenName, DateTimeOffset) EntryOf(ForgottenName name) => (name, FindEnd(name) ?? default);
+
+    private static string OwnKeyOf(ForgottenName name) => $"{name.Service}/{name.Digest}";
+
+    private DateTimeOffset? FindEnd(ForgottenName name) =>
+        Ended.GetValueOrDefault(OwnKeyOf(name), Ended.GetValueOrDefault(name.Digest)) is var end && end != default
+            ? end
+            : null;
 
     private static Task<ForgottenNames?> AddAsync(
         RegisterClient registers, SelectedGrain grain, DateTimeOffset? ended, CancellationToken stop) =>

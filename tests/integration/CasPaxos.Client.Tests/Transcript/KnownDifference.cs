@@ -16,7 +16,7 @@ internal sealed record KnownDifference(string Step, string Text, string Reason)
             "Sentences and headings say replica instead of slot, as on a terminal. Scripts have --json."),
         new("^caspaxos (?!.*--json)", @"(?<=back)\\+(?=slash)",
             "A backslash is printed once, so that a key or JSON stays the same. The upgrade notes name this."),
-        new("^caspaxos (list|watch|sql.*--plain)(?!.*--json)", @"^.*tab\\there.*\n",
+        new("^caspaxos (list|watch|log list|log show|sql.*--plain)(?!.*--json)", @"^.*tab\\there.*\n",
             "A key with a control character is quoted, so that commands take it. The upgrade notes name this."),
         new("^caspaxos (log list|sql)(?!.*--(json|plain))", " {2,}",
             "A column with a backslash is narrower, because that is printed once."),
