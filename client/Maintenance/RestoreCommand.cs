@@ -79,7 +79,7 @@ internal static class RestoreCommand
 
         await using var file = await input.OpenAsync(context.Token);
         var survey = input.Survey(file, options.Wants, context.Token);
-        options = options with { Later = await input.ReadLaterAsync(survey.Header, context.Token) };
+        options = options with { Later = await input.ReadLaterAsync(survey.Header, options.AcceptLoss, context.Token) };
         if (context.Get(InitCommand.Teams) is not null && !context.Get(Init))
         {
             throw CommandFailedException.Usage("--teams belongs to --init. A cluster that exists keeps its shards.");

@@ -69,7 +69,7 @@ internal sealed class BackupAdmin(RegisterClient registers, string? keyFile = nu
 
         await using var file = await input.OpenAsync(stop);
         var survey = input.Survey(file, options.Wants, stop);
-        options = options with { Later = await input.ReadLaterAsync(survey.Header, stop) };
+        options = options with { Later = await input.ReadLaterAsync(survey.Header, options.AcceptLoss, stop) };
         var importer = await FileImport.CheckAsync(registers, file, survey, options, stop);
 
         // Not Take, which would end the import.

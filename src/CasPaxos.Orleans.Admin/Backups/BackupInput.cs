@@ -84,7 +84,7 @@ internal sealed class BackupInput(BackupSource source, Action<string> note)
     /// Returns what the place knows of the time after a restore point: the newest header of its cluster, and that of
     /// each cluster that has begun after the end of this one. A copy that ran beside it does not count.
     /// </summary>
-    public async Task<List<ExportHeader>> ReadLaterAsync(ExportHeader chosen, CancellationToken stop)
+    public async Task<List<ExportHeader>> ReadLaterAsync(ExportHeader chosen, bool acceptsLoss, CancellationToken stop)
     {
         if (!IsContinuous)
         {
@@ -100,7 +100,7 @@ internal sealed class BackupInput(BackupSource source, Action<string> note)
         var headers = new List<ExportHeader>();
         foreach (var folder in successors.Prepend(own.Where(file => file.Moment > chosen.Moment)))
         {
-            if (await ReadNewestAsync(store, folder, stop) is { } header)
+            if (await ReadNewestAsync(store, folder, acceptsLoss, stop) is { } header)
             {
                 headers.Add(header);
             }
@@ -196,7 +196,7 @@ internal sealed class BackupInput(BackupSource source, Action<string> note)
 
     /// <summary>A damaged file is a common reason to restore an earlier one, so it must not prevent that.</summary>
     private async Task<ExportHeader?> ReadNewestAsync(
-        ChainStore store, IEnumerable<ChainFile> files, CancellationToken stop)
+        ChainStore store, IEnumerable<ChainFile> files, bool acceptsLoss, CancellationToken stop)
     {
         foreach (var (index, file) in files.OrderByDescending(static one => (one.Number, -one.Bytes)).Index())
         {
@@ -206,8 +206,15 @@ internal sealed class BackupInput(BackupSource source, Action<string> note)
                 _ = reader.Lines.Count(); // The checksum is at the end.
                 return reader.Header;
             }
-            catch (InvalidDataException wrong)
+            catch (Exception wrong) when (wrong is InvalidDataException or IOException or UnauthorizedAccessException)
             {
+                if (wrong is not InvalidDataException && !acceptsLoss)
+                {
+                    throw AdminException.Refuse(
+                        "A later file, which knows the grains that were erased since, cannot be read: " +
+                        $"{wrong.Message} Try again. Or add --accept-loss, and then erase those grains again.");
+                }
+
                 if (index == 0)
                 {
                     Warn($"{wrong.Message} Grains that were erased after the last readable file may come back.");

@@ -29,8 +29,8 @@ internal static class FileImport
     public static async Task<(ImportOptions Options, string? Warning)> PrepareAsync(
         RegisterClient registers, Stream file, ImportOptions options, CancellationToken stop)
     {
-        options = RestoredGrains.Prepare(registers, file, options);
         var (reduced, erased) = await ErasedGrains.PrepareAsync(registers, file, options, stop);
+        reduced = RestoredGrains.Prepare(registers, file, reduced);
         var (guarded, unfinished) = await ImportTransactions.PrepareAsync(registers, file, reduced, stop);
         return (guarded, $"{erased} {unfinished}".Trim() is [_, ..] warning ? warning : null);
     }

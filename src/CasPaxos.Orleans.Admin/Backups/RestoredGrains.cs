@@ -14,6 +14,7 @@ internal static class RestoredGrains
             AfterGrains = async (summary, stop) =>
             {
                 await ErasedGrains.InheritAsync(registers, [summary.File, .. options.Later], stop);
+                await ErasureMarkers.WriteAsync(registers, file, options, stop);
                 summary.Silos = await DeactivateAsync(registers, file, options, stop);
             },
         };

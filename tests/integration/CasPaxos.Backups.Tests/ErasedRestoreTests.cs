@@ -1,4 +1,6 @@
 using CasPaxos.Increments;
+using CasPaxos.Logs.Formats;
+using CasPaxos.Logs.Rules;
 using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Forgetting;
 using CasPaxos.Orleans.Storage;
@@ -16,6 +18,7 @@ public sealed class ErasedRestoreTests : IDisposable
     private readonly DateTimeOffset _start = ChainFile.Round(DateTimeOffset.UtcNow.AddHours(-1));
     private readonly RegisterClient _source = MemoryCluster.Create(), _target = MemoryCluster.Create();
     private readonly Dictionary<RegisterClient, int> _files = [];
+    private ExportLine[] _more = [];
 
     public void Dispose() => _scope.Dispose();
 
@@ -28,6 +31,7 @@ public sealed class ErasedRestoreTests : IDisposable
         await BackUpAsync(MemoryCluster.Create(), minute: 20, erased: "bob");
 
         var result = await RestoreAsync();
+        await ImportFirstFileAsync(); // The new cluster must have inherited both lists.
 
         Assert.Equal(["cy"], await ListGrainsAsync());
         Assert.Equal(2, result.Failed);
@@ -44,11 +48,42 @@ public sealed class ErasedRestoreTests : IDisposable
         await File.WriteAllTextAsync(path, "damage\n");
 
         await RestoreAsync();
-        await new BackupAdmin(_target).ImportAsync(
-            new(await CopyFirstFileAsync()), new ImportRequest(), isRestore: false, default);
+        await ImportFirstFileAsync();
 
         Assert.Equal(["bob", "cy"], await ListGrainsAsync());
     }
+
+    [Fact]
+    public async Task An_erased_journaled_grain_gets_a_cleared_log_so_that_it_takes_over_no_older_record()
+    {
+        var events = new GrainKeys("shop", GrainId.Create("customer", "ada"));
+        var log = LogRootFormat.Encode(new LogRoot(Guid.NewGuid(), events.EventsName));
+        _more = [ExportLine.Of(events.Events, new(Guid.NewGuid(), 1), log)];
+        await BackUpAsync(_source, minute: 0);
+        await BackUpAsync(_source, minute: 10, erased: "ada");
+
+        await RestoreAsync();
+
+        var stored = Assert.IsType<Outcome.Applied>(await _target.GetAsync(events.Events));
+        Assert.True(ClearedLog.Is(stored.Current.Payload));
+    }
+
+    [Fact]
+    public void Two_services_that_erase_the_same_name_keep_their_own_times()
+    {
+        var first = new SelectedGrain("shop", GrainType.Create("customer"), IdSpan.Create("ada"));
+        var second = first with { Service = "bank" };
+        var late = _start.AddMinutes(10);
+
+        var wasErased = new ForgottenNames([]).With(ForgottenName.Of(first), _start, _start)
+            .With(ForgottenName.Of(second), late, late).ToTest();
+
+        Assert.False(wasErased(first, _start.AddMinutes(5)));
+        Assert.True(wasErased(second, _start.AddMinutes(5)));
+    }
+
+    private async Task ImportFirstFileAsync() => await new BackupAdmin(_target).ImportAsync(
+        new(await CopyFirstFileAsync()), new ImportRequest(), isRestore: false, default);
 
     private async Task<string> CopyFirstFileAsync()
     {
@@ -81,6 +116,7 @@ public sealed class ErasedRestoreTests : IDisposable
         string[] grains = minute == 0 ? ["ada", "bob", "cy"] : [];
         var lines = grains.Select(static key =>
             ExportLine.Of(new($"grains/shop/customer/{key}/state"), new(Guid.NewGuid(), 1), new byte[] { 1, 0, 7 }));
+        lines = _more.Where(_ => minute == 0).Concat(lines);
         var file = new ChainFile(ChainFile.FolderOf(header.ClusterId), ++_files[cluster], moment, id, Parent: null);
         using var store = new ChainStore(new FolderStorage(_scope.PathOf("place")));
         return (await store.WriteAsync(file, new(header, lines), new(cluster.Time), logs: null, default)).File;
