@@ -9,69 +9,64 @@ namespace CasPaxos.Client;
 /// <summary>The command line: defines the commands, and reports mistakes.</summary>
 internal static partial class CommandLineProgram
 {
-    private static string[] _arguments = [];
+    /// <summary>All runs of a process share it, because its options are static and remember their commands.</summary>
+    private static readonly Lazy<RootCommand> Root = new(CreateRoot);
 
     /// <summary>Runs the program.</summary>
     /// <returns>One of <see cref="ExitCodes"/>.</returns>
-    public static async Task<int> RunAsync(string[] arguments)
+    public static async Task<int> RunAsync(Invocation invocation)
     {
-        _arguments = arguments;
-        if (!RawArguments.AreText(arguments))
+        if (!RawArguments.AreText(invocation.Arguments))
         {
             return await ComplainAsync(
+                invocation,
                 "An argument is not UTF-8, so it would become a different key or value. Keys are text; the " +
                 "bytes of a value can be read with --stdin or --file.");
         }
 
         try
         {
-            return await ParseAndRunAsync(arguments);
+            return await ParseAndRunAsync(invocation);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             // Only the help or the version was printed here. Commands report their own failures.
-            await ComplainAsync($"Standard output cannot be written: {failure.Message}");
+            await ComplainAsync(invocation, $"Standard output cannot be written: {failure.Message}");
             return ExitCodes.OutputLost;
         }
     }
 
-    private static async Task<int> ParseAndRunAsync(string[] arguments)
+    private static async Task<int> ParseAndRunAsync(Invocation invocation)
     {
-        var root = CreateRoot();
-        var parsed = root.Parse(arguments, new ParserConfiguration
+        var parsed = Root.Value.Parse(invocation.Arguments, new ParserConfiguration
         {
             ResponseFileTokenReplacer = null, // A value may begin with @.
             EnablePosixBundling = false,
         });
-        var configuration = new InvocationConfiguration
-        {
-            ProcessTerminationTimeout = null,
-            EnableDefaultExceptionHandler = false,
-        };
         if (parsed.Action is not (HelpWithExamples or CommandAction) && parsed.Errors.Count == 0)
         {
-            return await parsed.InvokeAsync(configuration); // --version
+            return await parsed.InvokeAsync(invocation); // --version
         }
 
         if (parsed.Action is not HelpWithExamples && FindMistake(parsed) is { } mistake)
         {
             var help = string.Join(' ', ["caspaxos", .. PathOf(parsed), "--help"]);
-            return await ComplainAsync($"{mistake}\nSee {help}.");
+            return await ComplainAsync(invocation, $"{mistake}\nSee {help}.");
         }
 
         foreach (var doubt in Children(parsed.RootCommandResult).Select(TypedOptions.FindDoubt).OfType<string>())
         {
-            await ComplainAsync($"Warning: {doubt}");
+            await ComplainAsync(invocation, $"Warning: {doubt}");
         }
 
-        return await parsed.InvokeAsync(configuration);
+        return await parsed.InvokeAsync(invocation);
     }
 
-    private static async Task<int> ComplainAsync(string mistake)
+    private static async Task<int> ComplainAsync(Invocation invocation, string mistake)
     {
         try
         {
-            await Console.Error.WriteLineAsync(Printer.MessageOf(mistake));
+            await invocation.Error.WriteLineAsync(Printer.MessageOf(mistake));
         }
         catch (IOException)
         {
@@ -219,6 +214,6 @@ internal static partial class CommandLineProgram
         : System.CommandLine.Invocation.AsynchronousCommandLineAction
     {
         public override Task<int> InvokeAsync(ParseResult parseResult, CancellationToken cancellationToken = default) =>
-            CommandRunner.RunAsync(parseResult, _arguments, body);
+            CommandRunner.RunAsync(parseResult, (Invocation)parseResult.InvocationConfiguration, body);
     }
 }

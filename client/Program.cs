@@ -7,5 +7,5 @@ return args switch
 {
     [Keeper.Flag, _, _, _, _, ..] => Keeper.Run(args),
     [Watchdog.Flag, var holder, var job] => Watchdog.Run(holder, job),
-    _ => await CommandLineProgram.RunAsync(args),
+    _ => await CommandLineProgram.RunAsync(new Invocation(args)),
 };

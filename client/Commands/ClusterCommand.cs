@@ -235,7 +235,7 @@ internal static class ClusterCommand
     }
 
     private static ConnectionSettings.Silos? FindSilos(CommandContext context) =>
-        ConnectionSettings.Read(context.Parsed, Environment.GetEnvironmentVariable, context.Get(CheckSilos))
+        ConnectionSettings.Read(context.Parsed, context.ReadVariable, context.Get(CheckSilos))
             as ConnectionSettings.Silos;
 
     /// <summary>Waits for a write of the cluster's own registers, and gives its failures their exit codes.</summary>

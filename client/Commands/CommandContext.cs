@@ -7,12 +7,12 @@ namespace CasPaxos.Client;
 
 /// <summary>Provides a running command with its options, its connection and its output.</summary>
 internal sealed class CommandContext(
-    ParseResult parsed, IReadOnlyList<string> arguments, Printer printer, Interruption interruption)
+    ParseResult parsed, Invocation invocation, Printer printer, Interruption interruption)
 {
     public ParseResult Parsed => parsed;
 
     /// <summary>The original command line. The command that retries an operation is made from it.</summary>
-    public IReadOnlyList<string> Arguments => arguments;
+    public IReadOnlyList<string> Arguments => invocation.Arguments;
 
     public Printer Printer => printer;
 
@@ -20,8 +20,9 @@ internal sealed class CommandContext(
 
     public CancellationToken Token => interruption.Token;
 
-    public ConnectionSettings Settings { get; } =
-        ConnectionSettings.Read(parsed, Environment.GetEnvironmentVariable);
+    public ConnectionSettings Settings { get; } = ConnectionSettings.Read(parsed, invocation.ReadVariable);
+
+    public string? ReadVariable(string name) => invocation.ReadVariable(name);
 
     public T Get<T>(Argument<T> argument) => parsed.GetRequiredValue(argument);
 

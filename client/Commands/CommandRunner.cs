@@ -14,13 +14,13 @@ namespace CasPaxos.Client;
 internal static partial class CommandRunner
 {
     public static async Task<int> RunAsync(
-        ParseResult parsed, IReadOnlyList<string> arguments, Func<CommandContext, Task<int>> command)
+        ParseResult parsed, Invocation invocation, Func<CommandContext, Task<int>> command)
     {
-        using var printer = new Printer { Json = parsed.GetValue(GlobalOptions.Json) };
+        using var printer = new Printer(invocation, parsed.GetValue(GlobalOptions.Json));
         using var interruption = new Interruption();
         try
         {
-            return await RunAsync(parsed, arguments, command, printer, interruption);
+            return await RunAsync(parsed, invocation, command, printer, interruption);
         }
         catch (OutputFailedException lost)
         {
@@ -35,14 +35,14 @@ internal static partial class CommandRunner
 
     private static async Task<int> RunAsync(
         ParseResult parsed,
-        IReadOnlyList<string> arguments,
+        Invocation invocation,
         Func<CommandContext, Task<int>> command,
         Printer printer,
         Interruption interruption)
     {
         try
         {
-            return await command(new CommandContext(parsed, arguments, printer, interruption));
+            return await command(new CommandContext(parsed, invocation, printer, interruption));
         }
 #pragma warning disable CA1031 // The last handler of the program: users need a sentence, not a stack trace.
         catch (Exception failure) when (failure is not OutputFailedException)

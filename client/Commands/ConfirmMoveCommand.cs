@@ -42,7 +42,7 @@ internal static class ConfirmMoveCommand
                 "--incarnation must be a GUID, such as 0e3b8c52-6f0a-4d0e-9f0b-5a7c1f2d9e64.");
         }
 
-        await using var connection = Describe(context.Get(Database) ?? Environment.GetEnvironmentVariable(Variable));
+        await using var connection = Describe(context.Get(Database) ?? context.ReadVariable(Variable));
         var isOpen = false;
         try
         {

@@ -26,7 +26,7 @@ internal static class SiloCommand
     private static async Task<int> EvictAsync(CommandContext context)
     {
         var clusterId = context.Get(GlobalOptions.ClusterId)
-            ?? (Environment.GetEnvironmentVariable("CASPAXOS_CLUSTER_ID") is { Length: > 0 } text ? text : null);
+            ?? (context.ReadVariable("CASPAXOS_CLUSTER_ID") is { Length: > 0 } text ? text : null);
         await using var service = await context.ConnectDirectAsync();
         var eviction = new SiloEviction(service.Admin, GlobalOptions.FindServiceId(context), clusterId);
         var (name, address, wasDead) = await eviction.RunAsync(context.Get(Silo), context.Token);

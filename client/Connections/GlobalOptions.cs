@@ -168,7 +168,7 @@ internal static class GlobalOptions
     /// <summary>The service that the user has named, for commands that otherwise look at all services.</summary>
     public static string? FindServiceId(CommandContext context) => context.Get(ServiceId) switch
     {
-        null => Environment.GetEnvironmentVariable("CASPAXOS_SERVICE_ID") is { Length: > 0 } text ? text : null,
+        null => context.ReadVariable("CASPAXOS_SERVICE_ID") is { Length: > 0 } text ? text : null,
         "" => throw CommandFailedException.Usage("--service-id is empty. Name the service, or leave the option out."),
         var named => named,
     };

@@ -2,14 +2,13 @@ using System.Buffers;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using CasPaxos.Local;
 
 namespace CasPaxos.Client;
 
 /// <summary>
 /// Prints results on standard output and everything else on standard error, and masks passwords in messages.
 /// </summary>
-internal sealed class Printer : IDisposable
+internal sealed class Printer(Invocation invocation, bool isJson) : IDisposable
 {
     private static readonly JsonWriterOptions Relaxed = new()
     {
@@ -17,23 +16,19 @@ internal sealed class Printer : IDisposable
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
 
-    private readonly StandardOutput _output = new();
+    private readonly Stream _output = invocation.OpenOutput(isJson);
     private readonly ProgressBar _bar = new();
     private Stream? _results;
 
     /// <summary>True if results are printed as JSON.</summary>
-    public bool Json
-    {
-        get;
-        init => (field, _output.EscapesJson) = (value, value && WindowsConsole.MayMisreadOutput);
-    }
+    public bool Json { get; } = isJson;
 
     private Stream Results => _results ?? _output;
 
     /// <summary>Returns standard output for data. All results go to standard error from now on.</summary>
     public Stream TakeOutput()
     {
-        _results ??= WindowsConsole.OpenError();
+        _results ??= invocation.OpenError();
         return _output;
     }
 
@@ -104,7 +99,7 @@ internal sealed class Printer : IDisposable
         try
         {
             _bar.Erase();
-            Console.Error.WriteLine(MessageOf(text) + (command is null ? "" : $"\n  {command}"));
+            invocation.Error.WriteLine(MessageOf(text) + (command is null ? "" : $"\n  {command}"));
         }
         catch (IOException)
         {

@@ -21,7 +21,7 @@ public sealed class AdoNetReplicaTests : IDisposable
         await _servers[2].KillAsync();
         var file = _scope.PathOf("salvaged.jsonl.gz");
 
-        Assert.Equal(0, (await CliProcess.RunAsync(["salvage", "--from", _replicas[0], file])).ExitCode);
+        Assert.Equal(0, (await Cli.RunAsync(["salvage", "--from", _replicas[0], file])).ExitCode);
         _replicas.Clear();
         _replicas.Add(await _servers[0].CreateReplicaAsync("next"));
         await SucceedAsync("restore", file, "--init", "--accept-loss");
@@ -44,7 +44,7 @@ public sealed class AdoNetReplicaTests : IDisposable
     }
 
     private Task<CliResult> RunAsync(params string[] arguments) =>
-        CliProcess.RunAsync([.. arguments, "--direct", string.Join('|', _replicas), "--timeout", "60"]);
+        Cli.RunAsync([.. arguments, "--direct", string.Join('|', _replicas), "--timeout", "60"]);
 
     private async Task<CliResult> SucceedAsync(params string[] arguments)
     {

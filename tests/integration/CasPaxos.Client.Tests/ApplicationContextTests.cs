@@ -96,7 +96,7 @@ public sealed class ApplicationContextTests : IDisposable
         LocalContext.OfThisProcess(id, id, [$"127.0.0.1:{port}"], [], "");
 
     private static Task<CliResult> RunAsync(string context, params string[] arguments) =>
-        CliProcess.RunAsync(arguments, variables: new Dictionary<string, string> { [ContextFile.Variable] = context });
+        Cli.RunAsync(arguments, variables: new Dictionary<string, string> { [ContextFile.Variable] = context });
 
     private void Add(string id, int port) => new LocalApplications(Context).Add(Describe(id, port), port);
 

@@ -95,7 +95,7 @@ public sealed class BackupTests : IAsyncLifetime
         var (file, next) = (_folder.PathOf("a.jsonl"), Build(valueBytesMax: 32 << 20));
 
         Ends(0, await RunAsync(old, "backup", file, "--one-moment"));
-        var check = await CliProcess.RunAsync(["check", "backup", file, "--json"]);
+        var check = await Cli.RunAsync(["check", "backup", file, "--json"]);
         var empty = await RunAsync(next, "restore", file);
         var restored = await RunAsync(next, "restore", file, "--init");
 
@@ -116,7 +116,7 @@ public sealed class BackupTests : IAsyncLifetime
     private string[] Direct(Application at) => ["--direct", at.Node, "--secret-file", _folder.PathOf("secret")];
 
     private Task<CliResult> RunAsync(Application at, params string[] arguments) =>
-        CliProcess.RunAsync([.. arguments, .. Direct(at)]);
+        Cli.RunAsync([.. arguments, .. Direct(at)]);
 
     private Task<CliResult> ShellAsync(Application at, string script, params string[] arguments) =>
         CliProcess.ShellAsync(script, [.. arguments, .. Direct(at)]);

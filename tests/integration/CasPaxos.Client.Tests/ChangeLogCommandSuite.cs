@@ -29,7 +29,7 @@ public abstract class ChangeLogCommandSuite(DatabaseProduct product) : IAsyncLif
         await using var cluster = await StartAsync(product, count: 3);
         Assert.Equal("off off off", await StatesAsync(cluster));
 
-        var denied = await CliProcess.RunAsync(
+        var denied = await Cli.RunAsync(
             [.. Log, "on", .. Enumerable.Range(0, 3).SelectMany(slot => new[] { "--direct", cluster.LoginOf(slot) })]);
         await cluster[2].Server.KillAsync();
         var partial = await cluster.RunAsync([.. Log, "on"]);
@@ -92,10 +92,10 @@ public abstract class ChangeLogCommandSuite(DatabaseProduct product) : IAsyncLif
             "undo", Place, "--at", at, "--grain", "textnote/anna", "--apply", "--save", _scope.PathOf());
         await cluster[1].QueryAsync("CREATE DATABASE restored");
         string[] target = ["--direct", cluster[1].ConnectionString("restored")];
-        var restored = await CliProcess.RunAsync(["restore", Place, "--at", at, "--init", .. target]);
+        var restored = await Cli.RunAsync(["restore", Place, "--at", at, "--init", .. target]);
 
         Assert.True(restored.ExitCode == 0, restored.ToString());
-        Assert.Equal("right", (await CliProcess.RunAsync(["get", "price", .. target])).Line);
+        Assert.Equal("right", (await Cli.RunAsync(["get", "price", .. target])).Line);
         Assert.Equal("right", (await note.GetAsync()).Text);
         Assert.Contains("has a change log, like the others", replaced.Errors, StringComparison.Ordinal);
         Assert.Single(_log.Ids, static id => id == 2790);

@@ -21,7 +21,7 @@ internal sealed record CliResult(int ExitCode, byte[] Output, string Errors)
     public override string ToString() => $"exit code {ExitCode}\n{Text}\n{Errors}";
 }
 
-/// <summary>The real program in a separate process.</summary>
+/// <summary>The real program in a separate process, for signals, terminals, pipes and child processes.</summary>
 internal sealed class CliProcess : IDisposable
 {
     private static readonly string Program = Path.Combine(AppContext.BaseDirectory, "caspaxos-cli.dll");
@@ -38,6 +38,16 @@ internal sealed class CliProcess : IDisposable
         _outputRead = process.StandardOutput.BaseStream.CopyToAsync(_output);
         _errorsRead = ReadErrorsAsync();
     }
+
+    /// <summary>The longest time that a command may take.</summary>
+    public static TimeSpan Limit { get; } = TimeSpan.FromMinutes(3);
+
+    /// <summary>What every run has, unless its test says otherwise.</summary>
+    public static IReadOnlyDictionary<string, string> Variables { get; } = new Dictionary<string, string>
+    {
+        ["CASPAXOS_CONTEXT"] = Path.Combine(AppContext.BaseDirectory, "no-context.json"),
+        ["CASPAXOS_TIMEOUT"] = "60", // Long, for busy machines. Tests of failures set less.
+    };
 
     /// <summary>
     /// Starts the program with an open standard input, and without the caller's CASPAXOS variables and context file.
@@ -72,9 +82,7 @@ internal sealed class CliProcess : IDisposable
             start.Environment.Remove(name);
         }
 
-        start.Environment["CASPAXOS_CONTEXT"] = Path.Combine(AppContext.BaseDirectory, "no-context.json");
-        start.Environment["CASPAXOS_TIMEOUT"] = "60"; // Long, for busy machines. Tests of failures set less.
-        foreach (var (name, value) in variables ?? new Dictionary<string, string>())
+        foreach (var (name, value) in Variables.Concat(variables ?? new Dictionary<string, string>()))
         {
             start.Environment[name] = value;
         }
@@ -95,7 +103,7 @@ internal sealed class CliProcess : IDisposable
     /// <summary>Waits until the program ends.</summary>
     public async Task<CliResult> EndAsync()
     {
-        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(120));
+        using var limit = new CancellationTokenSource(Limit);
         try
         {
             await _process.WaitForExitAsync(limit.Token);

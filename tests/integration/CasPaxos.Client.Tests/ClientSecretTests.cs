@@ -34,7 +34,7 @@ public sealed class ClientSecretTests
         await host.Services.InitializeCasPaxosAsync();
         await host.StartAsync();
 
-        var status = await CliProcess.RunAsync(
+        var status = await Cli.RunAsync(
             ["status", "--nodes", node],
             variables: new Dictionary<string, string> { ["CASPAXOS_SECRET"] = ClusterSecret });
 

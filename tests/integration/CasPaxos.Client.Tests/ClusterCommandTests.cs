@@ -296,7 +296,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
 
     private Task<CliResult> RunAsync(params string[] arguments) => RunAnyAsync(["cluster", .. arguments]);
 
-    private Task<CliResult> RunAnyAsync(params string[] arguments) => CliProcess.RunAsync(
+    private Task<CliResult> RunAnyAsync(params string[] arguments) => Cli.RunAsync(
         [.. arguments, "--direct", _nodes[0], "--allow-shared-server"],
         variables: new Dictionary<string, string> { ["CASPAXOS_SECRET"] = Secret });
 }

@@ -116,5 +116,5 @@ public sealed class ContextTests : IDisposable
     }
 
     private Task<CliResult> RunAsync(params string[] arguments) =>
-        CliProcess.RunAsync(arguments, variables: new Dictionary<string, string> { ["CASPAXOS_CONTEXT"] = Context });
+        Cli.RunAsync(arguments, variables: new Dictionary<string, string> { ["CASPAXOS_CONTEXT"] = Context });
 }

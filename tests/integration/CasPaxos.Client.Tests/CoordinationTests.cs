@@ -65,7 +65,7 @@ public sealed class CoordinationTests(PostgresFixture postgres, SiloFixture fixt
     [InlineData("put a b --fence 1", "not a fencing token")]
     public async Task A_mistake_is_found_before_connecting(string line, string message)
     {
-        var result = await CliProcess.RunAsync(line.Split(' '));
+        var result = await Cli.RunAsync(line.Split(' '));
 
         Assert.True(result.ExitCode == 1 && result.Errors.Contains(message), $"{result}");
     }

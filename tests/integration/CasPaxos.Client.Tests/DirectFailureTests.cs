@@ -140,10 +140,10 @@ public sealed class DirectFailureTests(PostgresFixture postgres)
         Skip.For(PostgresBinaries.SkipReason);
         var strings = postgres.Cluster.ConnectionStrings;
 
-        var swapped = await CliProcess.RunAsync(
+        var swapped = await Cli.RunAsync(
             ["get", "k", "--direct", strings[1], "--direct", strings[0], "--direct", strings[2]]);
-        var one = await CliProcess.RunAsync(["get", "k", "--direct", strings[1]]);
-        var empty = await CliProcess.RunAsync(["get", "k", "--direct", $"{strings[0]};Database=template1"]);
+        var one = await Cli.RunAsync(["get", "k", "--direct", strings[1]]);
+        var empty = await Cli.RunAsync(["get", "k", "--direct", $"{strings[0]};Database=template1"]);
 
         // 3: the register does not exist.
         Assert.Equal((3, 3, 6), (swapped.ExitCode, one.ExitCode, empty.ExitCode));

@@ -221,8 +221,8 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
             ["CASPAXOS_DIRECT"] = string.Join('|', postgres.Cluster.ConnectionStrings),
         };
 
-        var put = await CliProcess.RunAsync(["put", "direct/env", ""], variables: variables);
-        var got = await CliProcess.RunAsync(["get", "direct/env", "--json", "--stale"], variables: variables);
+        var put = await Cli.RunAsync(["put", "direct/env", ""], variables: variables);
+        var got = await Cli.RunAsync(["get", "direct/env", "--json", "--stale"], variables: variables);
 
         Assert.Equal(0, put.ExitCode);
         Assert.Equal(("True", ""), (got.Field("exists"), got.Field("value")));

@@ -17,8 +17,8 @@ public sealed class HostingCheckTests
         });
         string[] direct = ["--direct", server.ConnectionString(), "--timeout", "60"];
 
-        var init = await CliProcess.RunAsync(["init", .. direct]);
-        var check = await CliProcess.RunAsync(["check", "production", .. direct]);
+        var init = await Cli.RunAsync(["init", .. direct]);
+        var check = await Cli.RunAsync(["check", "production", .. direct]);
 
         Assert.Equal(0, init.ExitCode);
         Assert.Matches("Warning: Replica 0 at .*Patroni", init.Text);

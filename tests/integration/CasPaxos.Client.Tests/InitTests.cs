@@ -28,7 +28,7 @@ public sealed class InitTests : IDisposable
         var made = await init.EndAsync();
         Assert.True(made.ExitCode == 0, made.ToString());
         await started;
-        var put = await CliProcess.RunAsync(["put", "a", "v", "--gateway", $"127.0.0.1:{_gateway}"]);
+        var put = await Cli.RunAsync(["put", "a", "v", "--gateway", $"127.0.0.1:{_gateway}"]);
 
         Assert.Contains($"Replica 0: {_nodes[0]}\nWarning: It takes three replicas", made.Text);
         Assert.True(put.ExitCode == 0, put.ToString());
@@ -43,15 +43,15 @@ public sealed class InitTests : IDisposable
         string[] init = ["init", "--direct", string.Join(", ", _nodes), "--wait", "600"];
         var other = With("another-0123456789abcdef0123456789");
 
-        var stranger = await CliProcess.RunAsync(init, variables: other);
-        var shared = await CliProcess.RunAsync(init, variables: With(Secret));
-        var made = await CliProcess.RunAsync([.. init, "--allow-shared-server", "--json"], variables: With(Secret));
+        var stranger = await Cli.RunAsync(init, variables: other);
+        var shared = await Cli.RunAsync(init, variables: With(Secret));
+        var made = await Cli.RunAsync([.. init, "--allow-shared-server", "--json"], variables: With(Secret));
         Assert.True(made.ExitCode == 0, made.ToString());
         await started;
-        var again = await CliProcess.RunAsync([.. init, "--allow-shared-server", "--resume"], variables: With(Secret));
-        var locked = await CliProcess.RunAsync(["get", "a", "--direct", _nodes[0]], variables: other);
-        var named = await CliProcess.RunAsync(["get", "a", "--gateway", $"127.0.0.1:{_gateway}", "--cluster-id", "x"]);
-        var nobody = await CliProcess.RunAsync(
+        var again = await Cli.RunAsync([.. init, "--allow-shared-server", "--resume"], variables: With(Secret));
+        var locked = await Cli.RunAsync(["get", "a", "--direct", _nodes[0]], variables: other);
+        var named = await Cli.RunAsync(["get", "a", "--gateway", $"127.0.0.1:{_gateway}", "--cluster-id", "x"]);
+        var nobody = await Cli.RunAsync(
             ["init", "--nodes", $"http://127.0.0.1:{FreePorts.Next()}", "--wait", "0"], variables: With(Secret));
         await Task.WhenAll(hosts.Select(host => host.StopAsync()));
         hosts.ForEach(host => host.Dispose());
@@ -80,10 +80,10 @@ public sealed class InitTests : IDisposable
             ["CASPAXOS_ALLOW_SHARED_SERVER"] = "True\r\n",
         };
 
-        var missing = await CliProcess.RunAsync(
+        var missing = await Cli.RunAsync(
             ["init", "--direct", server.ConnectionString("missing"), "--wait", "600"]);
-        var made = await CliProcess.RunAsync(["init"], variables: variables);
-        var counted = await CliProcess.RunAsync(["incr", "visits"], variables: variables);
+        var made = await Cli.RunAsync(["init"], variables: variables);
+        var counted = await Cli.RunAsync(["incr", "visits"], variables: variables);
 
         AssertTold(missing, ExitCodes.Failed, "does not exist");
         Assert.Contains("2 replicas, 2 must promise", made.Text);

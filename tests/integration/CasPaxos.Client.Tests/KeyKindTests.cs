@@ -61,7 +61,7 @@ public sealed class KeyKindTests
             await new ExportContent(header, lines).WriteAsync(file, new Pace(_registers.Time), default);
         }
 
-        var shown = await CliProcess.RunAsync(["undo", folder.PathOf("backup"), "--grain", "order/42", "--show"]);
+        var shown = await Cli.RunAsync(["undo", folder.PathOf("backup"), "--grain", "order/42", "--show"]);
 
         Assert.True(shown.ExitCode == 0, shown.Errors);
         Assert.Contains("order/42", shown.Text);

@@ -65,13 +65,13 @@ public sealed class LargeValueTests : IAsyncLifetime
         _hosts.ForEach(static host => host.Dispose());
         _hosts.Clear();
         var file = Path.Combine(_folder.FullName, "salvaged");
-        var salvaged = await CliProcess.RunAsync(
+        var salvaged = await Cli.RunAsync(
             ["salvage", file, "--from", Path.Combine(_folder.FullName, "1", "registers.db")]);
         Assert.True(new FileInfo(file).Length > (_piece.Length + _text.Length) * 4L / 3, salvaged.ToString());
     }
 
     private static Task<CliResult> RunAsync(string secret, params string[] arguments) =>
-        CliProcess.RunAsync(arguments, variables: new Dictionary<string, string> { ["CASPAXOS_SECRET"] = secret });
+        Cli.RunAsync(arguments, variables: new Dictionary<string, string> { ["CASPAXOS_SECRET"] = secret });
 
     private Task<CliResult> DirectAsync(params string[] arguments) =>
         RunAsync(ClusterSecret, [.. arguments, "--direct", _nodes[0], "--allow-shared-server"]);

@@ -17,7 +17,7 @@ public sealed class LockedTablesTests
         await using var server = await DatabaseAdmin.StartAsync(DatabaseProduct.MariaDb);
         await server.QueryAsync("CREATE DATABASE shop");
         var database = server.ConnectionString("shop");
-        Assert.Equal(0, (await CliProcess.RunAsync(["init", "--direct", database, "--timeout", "60"])).ExitCode);
+        Assert.Equal(0, (await Cli.RunAsync(["init", "--direct", database, "--timeout", "60"])).ExitCode);
         var builder = new InProcessTestClusterBuilder(2);
         builder.Options.ConfigureFileLogging = false;
         builder.ConfigureSilo((_, silo) => silo

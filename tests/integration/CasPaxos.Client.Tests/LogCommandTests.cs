@@ -72,8 +72,8 @@ public sealed class LogCommandTests(PostgresFixture postgres)
         var state = await AppendAsync(before.GetLog("kept"), 0, 30);
         await before.GetLog("kept").SaveSnapshotAsync(state, 10, new byte[700_000], trim: true);
 
-        var saved = await CliProcess.RunAsync(["backup", folder.PathOf("b"), "--direct", source.ConnectionStrings[0]]);
-        var back = await CliProcess.RunAsync(["restore", folder.PathOf("b"), "--direct", target.ConnectionStrings[0]]);
+        var saved = await Cli.RunAsync(["backup", folder.PathOf("b"), "--direct", source.ConnectionStrings[0]]);
+        var back = await Cli.RunAsync(["restore", folder.PathOf("b"), "--direct", target.ConnectionStrings[0]]);
 
         Assert.True((saved.ExitCode, back.ExitCode) == (0, 0), $"{saved}\n{back}");
         var parts = File.ReadLines(folder.PathOf("b")).Count(static line => line.Contains("\"part\":"));
@@ -107,7 +107,7 @@ public sealed class LogCommandTests(PostgresFixture postgres)
     [InlineData("--id needs --at", "append", "a", "v", "--id", "1")]
     public async Task A_mistake_is_named_before_a_connection_is_made(string words, params string[] arguments)
     {
-        var result = await CliProcess.RunAsync(["log", .. arguments]);
+        var result = await Cli.RunAsync(["log", .. arguments]);
 
         Assert.Equal(1, result.ExitCode);
         Assert.Contains(words, result.Errors);

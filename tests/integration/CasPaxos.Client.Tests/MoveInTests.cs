@@ -155,7 +155,7 @@ public sealed class MoveInTests(AdoNetSource source) : IClassFixture<AdoNetSourc
         [.. AdoNetSource.Notes(silo.Client).OfType<IGuidNoteGrain>()];
 
     private static Task<CliResult> RunAsync(PostgresTestCluster registers, params string[] arguments) =>
-        CliProcess.RunAsync([.. arguments, "--direct", registers.ConnectionStrings[0]]);
+        Cli.RunAsync([.. arguments, "--direct", registers.ConnectionStrings[0]]);
 
     /// <summary>A record of a move would disturb the other tests of this service.</summary>
     private static Task<PostgresTestCluster> OwnRegistersAsync() =>

@@ -103,7 +103,7 @@ public sealed class MovedStorageTests
     }
 
     private static Task<CliResult> ConfirmAsync(string incarnation, string database) =>
-        CliProcess.RunAsync(["cluster", "confirm-move", "--incarnation", incarnation, "--database", database]);
+        Cli.RunAsync(["cluster", "confirm-move", "--incarnation", incarnation, "--database", database]);
 
     private static IRegisterClient RegistersOf(IHost silo) => silo.Services.GetRequiredService<IRegisterClient>();
 

@@ -117,10 +117,10 @@ public abstract class MySqlImportSuite(MySqlSource source)
         var without = await RunAsync([.. import, bare]);
         var advised = await RunAsync([.. import, Invariant + bare]);
         var noTable = await RunAsync([.. import, _replica]);
-        var move = await CliProcess.RunAsync(
+        var move = await Cli.RunAsync(
             ["cluster", "confirm-move", "--incarnation", $"{Guid.NewGuid()}", "--database", bare]);
-        var migrate = await CliProcess.RunAsync(["migrate", "--direct", bare]);
-        var salvage = await CliProcess.RunAsync(["salvage", "-", "--from", bare]);
+        var migrate = await Cli.RunAsync(["migrate", "--direct", bare]);
+        var salvage = await Cli.RunAsync(["salvage", "-", "--from", bare]);
 
         Assert.All([without, move, migrate, salvage], refused => Assert.Contains($"'{Invariant}'", refused.Errors));
         Assert.Equal(0, advised.ExitCode);
@@ -151,7 +151,7 @@ public abstract class MySqlImportSuite(MySqlSource source)
     }
 
     private Task<CliResult> RunAsync(params string[] arguments) =>
-        CliProcess.RunAsync([.. arguments, "--direct", _replica, "--timeout", "60"]);
+        Cli.RunAsync([.. arguments, "--direct", _replica, "--timeout", "60"]);
 
     private Task<CliResult> ImportAsync(string[] arguments) =>
         RunAsync(["import-adonet", "--json", "--from", Invariant + Server.ConnectionString(_name), .. arguments]);

@@ -38,7 +38,7 @@ public sealed class NodeTests : IAsyncLifetime
         var dead = $"http://127.0.0.1:{FreePorts.Next()}";
 
         var put = await RunAsync(ClientSecret, "put", "node/a", "v", "--nodes", $"{dead},{_node}");
-        var got = await CliProcess.RunAsync(["get", "node/a", "--direct", _node, "--secret-file", SecretFile]);
+        var got = await Cli.RunAsync(["get", "node/a", "--direct", _node, "--secret-file", SecretFile]);
         var status = await RunAsync(ClusterSecret, "status", "--direct", _node);
         var stranger = await RunAsync("stranger-0123456789abcdef0123456789", "get", "node/a", "--nodes", _node);
         var client = await RunAsync(ClientSecret, "get", "node/a", "--direct", _node);
@@ -130,5 +130,5 @@ public sealed class NodeTests : IAsyncLifetime
     }
 
     private static Task<CliResult> RunAsync(string secret, params string[] arguments) =>
-        CliProcess.RunAsync(arguments, variables: new Dictionary<string, string> { ["CASPAXOS_SECRET"] = secret });
+        Cli.RunAsync(arguments, variables: new Dictionary<string, string> { ["CASPAXOS_SECRET"] = secret });
 }

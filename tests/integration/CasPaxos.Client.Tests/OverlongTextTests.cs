@@ -22,7 +22,7 @@ public sealed class OverlongTextTests
         var text = string.Concat(Enumerable.Repeat(filler, Length / filler.Length));
         var clock = Stopwatch.StartNew();
 
-        var refused = await CliProcess.RunAsync(line.Replace("{0}", text).Split('|'));
+        var refused = await Cli.RunAsync(line.Replace("{0}", text).Split('|'));
 
         Timing.RequireBelow(clock.Elapsed, TimeSpan.FromSeconds(3), "The refusal");
         Assert.NotEqual(0, refused.ExitCode);

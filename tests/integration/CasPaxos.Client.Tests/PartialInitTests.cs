@@ -84,7 +84,7 @@ public sealed class PartialInitTests : IDisposable
         Assert.DoesNotContain(_log.Messages, static message => message.Contains(OneCopy));
     }
 
-    private static Task<CliResult> TryAsync(string node, params string[] arguments) => CliProcess.RunAsync(
+    private static Task<CliResult> TryAsync(string node, params string[] arguments) => Cli.RunAsync(
         [.. arguments, "--direct", node, "--allow-shared-server"],
         variables: new Dictionary<string, string> { ["CASPAXOS_SECRET"] = Secret });
 

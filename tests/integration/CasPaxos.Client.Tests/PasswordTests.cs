@@ -36,7 +36,7 @@ public sealed class PasswordTests : IDisposable
     {
         string[] texts = [Spaces, $"postgresql://ada:1/{Mark}@127.0.0.1:1/shop"];
 
-        var results = await Task.WhenAll(texts.Select(text => CliProcess.RunAsync([.. line.Split(' '), text])));
+        var results = await Task.WhenAll(texts.Select(text => Cli.RunAsync([.. line.Split(' '), text])));
 
         Assert.All(results, static result => Assert.True(result.ExitCode == ExitCodes.Usage, $"{result}"));
         Assert.All(results, static result => Assert.DoesNotContain(Mark, result.Errors + result.Text));
@@ -49,10 +49,10 @@ public sealed class PasswordTests : IDisposable
         var uri = $"postgresql://postgres:{Uri.EscapeDataString(server.Password)}@127.0.0.1:{server.Port}/postgres";
         var wrong = $"postgres://postgres:{Mark}@127.0.0.1:{server.Port}";
 
-        var init = await CliProcess.RunAsync(["init", "--direct", uri, "--timeout", "60"]);
-        var put = await CliProcess.RunAsync(["put", "k", "v", "--direct", uri, "--timeout", "60"]);
-        var salvage = await CliProcess.RunAsync(["salvage", _scope.PathOf("saved"), "--from", uri, "--timeout", "60"]);
-        var refused = await CliProcess.RunAsync(["get", "k", "--direct", wrong, "--timeout", "60", "--verbose"]);
+        var init = await Cli.RunAsync(["init", "--direct", uri, "--timeout", "60"]);
+        var put = await Cli.RunAsync(["put", "k", "v", "--direct", uri, "--timeout", "60"]);
+        var salvage = await Cli.RunAsync(["salvage", _scope.PathOf("saved"), "--from", uri, "--timeout", "60"]);
+        var refused = await Cli.RunAsync(["get", "k", "--direct", wrong, "--timeout", "60", "--verbose"]);
 
         Assert.True(init.ExitCode == 0 && put.ExitCode == 0, $"{init} {put}");
         Assert.True(File.Exists(_scope.PathOf("saved")), $"{salvage}");

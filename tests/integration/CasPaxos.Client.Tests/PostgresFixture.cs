@@ -20,16 +20,15 @@ public sealed class PostgresFixture : IAsyncLifetime
         [.. Cluster.ConnectionStrings.SelectMany(connectionString => new[] { "--direct", connectionString })];
 
     /// <summary>Runs a command directly on the databases.</summary>
-    internal Task<CliResult> RunAsync(params string[] arguments) => CliProcess.RunAsync([.. arguments[..1], .. Direct,
-        .. arguments[1..]]);
+    internal Task<CliResult> RunAsync(params string[] arguments) =>
+        Cli.RunAsync([.. arguments[..1], .. Direct, .. arguments[1..]]);
 
     /// <inheritdoc/>
     public async ValueTask InitializeAsync()
     {
         if (PostgresBinaries.SkipReason is null)
         {
-            _cluster = await PostgresTestCluster.StartAsync(
-                acceptors: PatientOptions.Acceptors, server: new PostgresServerOptions { InMemory = true });
+            _cluster = await PostgresTestCluster.StartAsync(server: new() { InMemory = true });
         }
     }
 

@@ -56,7 +56,7 @@ public sealed class PrintedTextTests(PostgresFixture postgres)
         const string Value = "{\r\n\t\"Note\": \"line 1\\nC:\\\\new \\\"x\\\" \u007f\"\n}\n";
         await postgres.RunAsync("log", "append", "piped-json", Value);
 
-        var read = await postgres.RunAsync("log", "read", "piped-json");
+        var read = await CliProcess.RunAsync(["log", "read", "piped-json", .. postgres.Direct]);
 
         var printed = JsonNode.Parse(read.Line.Split('\t')[1]);
         Assert.True(JsonNode.DeepEquals(JsonNode.Parse(Value), printed), read.ToString());

@@ -72,7 +72,7 @@ internal sealed class ReplicaServers(DatabaseAdmin[] servers) : IAsyncDisposable
         await _silo.StartAsync();
     }
 
-    public Task<CliResult> RunAsync(params string[] arguments) => CliProcess.RunAsync(
+    public Task<CliResult> RunAsync(params string[] arguments) => Cli.RunAsync(
         [.. arguments, .. Direct.SelectMany(server => new[] { "--direct", OwnerOf(server) })]);
 
     public async Task<CliResult> SucceedAsync(params string[] arguments)

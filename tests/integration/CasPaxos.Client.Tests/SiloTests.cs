@@ -103,12 +103,12 @@ public sealed class SiloTests(PostgresFixture postgres, SiloFixture fixture) : I
                 }
             }));
 
-        var put = await CliProcess.RunAsync(
+        var put = await Cli.RunAsync(
             [
                 "put", "silo/found", "v", "--cluster-id", cluster, "--service-id", cluster,
                 .. databases.SelectMany(database => (string[])["--clustering-database", database]),
             ]);
-        var unreadable = await CliProcess.RunAsync(
+        var unreadable = await Cli.RunAsync(
             ["get", "k", "--clustering-database", "Password=geheim;Port=none"]);
 
         Assert.True(put.ExitCode == 0, put.ToString());

@@ -109,5 +109,5 @@ public sealed class SlowNodeTests : IAsyncLifetime
     private static string Http(int port) => $"http://127.0.0.1:{port}";
 
     private static Task<CliResult> RunAsync(string secret, params string[] arguments) =>
-        CliProcess.RunAsync(arguments, variables: new Dictionary<string, string> { ["CASPAXOS_SECRET"] = secret });
+        Cli.RunAsync(arguments, variables: new Dictionary<string, string> { ["CASPAXOS_SECRET"] = secret });
 }

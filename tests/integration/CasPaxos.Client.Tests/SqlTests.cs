@@ -181,6 +181,7 @@ public sealed class SqlTests : IDisposable
                 .WriteAsync(file, pace, default);
         }
 
-        return await CliProcess.RunAsync(["sql", .. arguments, "--from", BackupPath], variables: _variables);
+        string[] line = ["sql", .. arguments, "--from", BackupPath];
+        return await (_variables.Count == 0 ? Cli.RunAsync(line) : CliProcess.RunAsync(line, variables: _variables));
     }
 }

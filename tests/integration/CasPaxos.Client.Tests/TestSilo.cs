@@ -47,7 +47,7 @@ internal sealed class TestSilo : IAsyncDisposable
 
     /// <summary>Runs a command through the silo.</summary>
     public Task<CliResult> RunAsync(params string[] arguments) =>
-        CliProcess.RunAsync([.. arguments[..1], "--gateway", Gateway, .. arguments[1..]]);
+        Cli.RunAsync([.. arguments[..1], "--gateway", Gateway, .. arguments[1..]]);
 
     public async ValueTask DisposeAsync()
     {

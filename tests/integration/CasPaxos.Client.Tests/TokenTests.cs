@@ -52,5 +52,5 @@ public sealed class TokenTests(PostgresFixture postgres) : IDisposable
 
     private static Task<CliResult> RunAsync(
         TestSilo silo, Dictionary<string, string> variables, params string[] arguments) =>
-        CliProcess.RunAsync([.. arguments, "--gateway", silo.Gateway], variables: variables);
+        Cli.RunAsync([.. arguments, "--gateway", silo.Gateway], variables: variables);
 }

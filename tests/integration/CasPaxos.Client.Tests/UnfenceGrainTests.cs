@@ -48,7 +48,7 @@ public sealed class UnfenceGrainTests
             await Eventually.HoldsAsync(async () => await locks.ReadLockAsync(name) is []);
         }
 
-        async Task<string> UnfenceAsync(params string[] options) => (await CliProcess.RunAsync(
+        async Task<string> UnfenceAsync(params string[] options) => (await Cli.RunAsync(
             ["unfence", "--prefix", "grains/", "--direct", slots.ConnectionStrings[0], .. options])).ToString();
     }
 }

@@ -13,7 +13,7 @@ public sealed class UsageTests
     [Fact]
     public async Task The_help_names_every_command_the_exit_codes_and_examples()
     {
-        var help = await CliProcess.RunAsync(["--help"]);
+        var help = await Cli.RunAsync(["--help"]);
 
         Assert.Equal(0, help.ExitCode);
         Assert.All(Commands, command => Assert.Contains($"  {command} ", help.Text));
@@ -50,7 +50,7 @@ public sealed class UsageTests
     [InlineData("import-adonet", "--skip-unmapped")]
     public async Task Every_command_has_a_help_with_its_options_and_examples(string command, string option)
     {
-        var help = await CliProcess.RunAsync([command, "--help"]);
+        var help = await Cli.RunAsync([command, "--help"]);
 
         Assert.Equal(0, help.ExitCode);
         Assert.Contains(option, help.Text);
@@ -116,7 +116,7 @@ public sealed class UsageTests
     [InlineData("cannot be read", "get", "k", "--direct", "Nonsense=1;Password=geheim")]
     public async Task Wrong_usage_is_told_in_two_lines_and_ends_with_1(string message, params string[] arguments)
     {
-        var result = await CliProcess.RunAsync(arguments);
+        var result = await Cli.RunAsync(arguments);
 
         Assert.True(result.ExitCode == 1, result.ToString());
         Assert.Contains(message, result.Errors);
@@ -135,7 +135,7 @@ public sealed class UsageTests
     [InlineData("get", "k", "--clustering-connection", "Host=127.0.0.1;Port=1;Username=u;Password=geheim", "--json")]
     public async Task Passwords_are_never_printed(params string[] arguments)
     {
-        var result = await CliProcess.RunAsync(
+        var result = await Cli.RunAsync(
             arguments, variables: new Dictionary<string, string> { ["CASPAXOS_TIMEOUT"] = "2" });
 
         Assert.True(result.ExitCode is 1 or 6, result.ToString());
@@ -149,7 +149,7 @@ public sealed class UsageTests
     [Fact]
     public async Task Without_a_gateway_the_addresses_that_were_tried_are_told()
     {
-        var result = await CliProcess.RunAsync(["get", "k", "--gateway", "127.0.0.1:1", "--gateway", "localhost:2"]);
+        var result = await Cli.RunAsync(["get", "k", "--gateway", "127.0.0.1:1", "--gateway", "localhost:2"]);
 
         Assert.Equal(6, result.ExitCode);
         Assert.Contains("127.0.0.1:1", result.Errors);
@@ -160,7 +160,7 @@ public sealed class UsageTests
     [Fact]
     public async Task Gateways_come_from_the_environment_and_failures_are_json_on_request()
     {
-        var result = await CliProcess.RunAsync(
+        var result = await Cli.RunAsync(
             ["get", "k", "--json"],
             variables: new Dictionary<string, string> { ["CASPAXOS_GATEWAYS"] = "127.0.0.1:3, 127.0.0.1:4" });
 

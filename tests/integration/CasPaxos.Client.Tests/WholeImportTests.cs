@@ -71,7 +71,7 @@ public sealed class WholeImportTests
     }
 
     private static Task<CliResult> RunAsync(string replica, params string[] arguments) =>
-        CliProcess.RunAsync([.. arguments, "--direct", replica, "--timeout", "60"]);
+        Cli.RunAsync([.. arguments, "--direct", replica, "--timeout", "60"]);
 
     private static Task<InProcessTestCluster> StartOldAsync(string invariant, string database, bool isFormer = false) =>
         AdoNetSource.StartSiloAsync(silo =>

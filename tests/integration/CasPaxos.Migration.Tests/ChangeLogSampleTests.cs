@@ -40,8 +40,8 @@ public sealed class ChangeLogSampleTests(SampleServer samples)
 
     private static async Task GoOnAsync(string[] direct, Func<int, string, Task<object?>> countEntries)
     {
-        var shown = await CliProcess.RunAsync(["cluster", "change-log", .. direct]);
-        (await CliProcess.RunAsync(["put", "today", "yes", .. direct])).Ends(0);
+        var shown = await Cli.RunAsync(["cluster", "change-log", .. direct]);
+        (await Cli.RunAsync(["put", "today", "yes", .. direct])).Ends(0);
 
         Assert.Matches("^(Replica . at .*: on\n){3}$", shown.Ends(0).Text);
         foreach (var key in (string[])["logged", "today"])

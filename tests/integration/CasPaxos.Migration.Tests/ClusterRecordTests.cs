@@ -43,7 +43,7 @@ public sealed class ClusterRecordTests
         var expiry = await ReadWholeAsync<ExpiryRecords>(registers, "expiry");
         var healing = await ReadWholeAsync<HealingRecord>(registers, "healing");
 
-        (await Client.Tests.CliProcess.RunAsync(["check", "backup", scope.PathOf("scheduled", scheduled.Good!.File)]))
+        (await Client.Tests.Cli.RunAsync(["check", "backup", scope.PathOf("scheduled", scheduled.Good!.File)]))
             .Ends(0, "Its checksum is right");
         Assert.True(continuous.Renewals > 0);
         Assert.Equal("shop", Assert.Single(expiry.Storages).Settings.Service);

@@ -70,7 +70,7 @@ public sealed class LaterReleaseTests(SampleServer samples)
         // From 0.7 on, a replica records its server. The test has moved all three.
         foreach (var slot in Sample.ReleasesWith("mariadb0.sql.gz").Contains(release) ? Sample.Slots : [])
         {
-            (await Client.Tests.CliProcess.RunAsync([
+            (await Client.Tests.Cli.RunAsync([
                 "cluster", "confirm-move", "--incarnation", $"{new Guid(slot + 1, 0, 0, new byte[8])}",
                 "--database", sample.ConnectionString(slot),
             ])).Ends(0);
@@ -142,7 +142,7 @@ public sealed class LaterReleaseTests(SampleServer samples)
         await using var scope = new TestScope();
         await Sample.ExtractAsync(release, "application.tar.gz", scope.PathOf());
 
-        var shown = await Client.Tests.CliProcess.RunAsync([
+        var shown = await Client.Tests.Cli.RunAsync([
             "undo", scope.PathOf("backup"), "--grain", grain, "--at", "latest", "--show",
             "--backup-key-file", scope.PathOf("key.txt"),
         ]);

@@ -50,7 +50,7 @@ internal sealed record Sample(PostgresServer Server, string Release, string Clus
     public Task<CliResult> RunAsync(params string[] arguments) => RunAsync(Slots, arguments);
 
     public Task<CliResult> RunAsync(int[] slots, params string[] arguments) =>
-        CliProcess.RunAsync([.. arguments, .. Direct(slots)]);
+        Cli.RunAsync([.. arguments, .. Direct(slots)]);
 
     /// <summary>A digest of all rows and identities, to show that nothing has changed.</summary>
     public async Task<string> DigestAsync() => string.Join(' ', await Task.WhenAll(Slots.Select(slot => ExecuteAsync(
