@@ -19,6 +19,9 @@ public sealed class MariaDbServer : LoggedProcess, ITestServer
         System.Environment.GetFolderPath(System.Environment.SpecialFolder.UserProfile),
         ".local/share/caspaxos-mysql/bin");
 
+    private static readonly Lazy<Task<string>> EmptyMariaDb = new(static () => InstallAsync(isMySql: false));
+    private static readonly Lazy<Task<string>> EmptyMySql = new(static () => InstallAsync(isMySql: true));
+
     private readonly TestScope _scope;
     private readonly string _password;
     private int _serverId = 100;
@@ -184,7 +187,9 @@ public sealed class MariaDbServer : LoggedProcess, ITestServer
         _scope.Dispose();
     }
 
-    private static async Task<MariaDbServer> StartAsync(bool isMySql, string[] settings)
+    /// <summary>Creates the data that all servers of this process copy, which is far cheaper.</summary>
+    /// <returns>Its folder, which stays until the process ends.</returns>
+    private static async Task<string> InstallAsync(bool isMySql)
     {
         var scope = new TestScope();
         await Processes.RunAsync(isMySql
@@ -192,6 +197,15 @@ public sealed class MariaDbServer : LoggedProcess, ITestServer
             : Processes.Command(
                 PathOf(Installer)!,
                 [.. Settings(scope, isMySql), "--auth-root-authentication-method=normal", "--skip-test-db"]));
+        File.Delete(scope.PathOf("data", "auto.cnf")); // Each copy of MySQL then draws its own server_uuid.
+        return scope.PathOf("data");
+    }
+
+    private static async Task<MariaDbServer> StartAsync(bool isMySql, string[] settings)
+    {
+        var empty = await (isMySql ? EmptyMySql : EmptyMariaDb).Value;
+        var scope = new TestScope();
+        await Processes.RunAsync(Processes.Command("cp", "-a", empty, scope.PathOf("data")));
 
         // The server runs this file before it accepts connections. Only the owner can read the folder.
         var password = Guid.NewGuid().ToString("n");

@@ -19,7 +19,7 @@ public static class PatientOptions
     /// <summary>For acceptors whose servers must answer.</summary>
     public static PostgresAcceptorOptions Acceptors { get; } = new()
     {
-        StatementTimeout = TimeSpan.FromSeconds(20),
-        ConnectTimeout = TimeSpan.FromSeconds(20),
+        StatementTimeout = TimeSpan.FromSeconds(30),
+        ConnectTimeout = TimeSpan.FromSeconds(30),
     };
 }

@@ -6,29 +6,32 @@ namespace CasPaxos.Testing;
 /// <summary>An initialised and opened cluster on this machine, with one PostgreSQL server for each slot.</summary>
 public sealed class PostgresTestCluster : IAsyncDisposable
 {
-    /// <summary>A busy machine can miss the product's timeouts. A test that needs those asks for them.</summary>
-    private static readonly PostgresAcceptorOptions Patient = new()
-    {
-        ConnectTimeout = TimeSpan.FromSeconds(30),
-        StatementTimeout = TimeSpan.FromSeconds(30),
-    };
+    private readonly IReadOnlyList<PostgresServer>? _own;
 
-    private PostgresTestCluster(IReadOnlyList<PostgresServer> servers, PostgresCluster cluster)
+    private PostgresTestCluster(IReadOnlyList<PostgresServer>? own, string[] connectionStrings, PostgresCluster cluster)
     {
-        Servers = servers;
+        _own = own;
+        ConnectionStrings = connectionStrings;
         Cluster = cluster;
     }
 
     /// <summary>The servers, in the order of the slots.</summary>
-    public IReadOnlyList<PostgresServer> Servers { get; }
+    /// <exception cref="InvalidOperationException">Other tests use them too.</exception>
+    public IReadOnlyList<PostgresServer> Servers =>
+        _own ?? throw new InvalidOperationException($"The servers are shared. {nameof(StartAsync)} starts others.");
 
     /// <summary>The opened cluster, with its acceptors and its configuration.</summary>
     public PostgresCluster Cluster { get; }
 
     /// <summary>The connection strings of the superuser, in the order of the slots.</summary>
-    public IReadOnlyList<string> ConnectionStrings => [.. Servers.Select(server => server.ConnectionString())];
+    public IReadOnlyList<string> ConnectionStrings { get; }
 
-    /// <summary>Starts the servers, initialises the cluster and opens it.</summary>
+    /// <summary>Creates a cluster in new databases on the <see cref="SharedServers"/>, and opens it.</summary>
+    /// <param name="slots">The number of databases, 1 to 9.</param>
+    public static async Task<PostgresTestCluster> ShareAsync(int slots = 3) => await OpenAsync(
+        own: null, await Task.WhenAll(Enumerable.Range(0, slots).Select(SharedServers.NewPostgresDatabaseAsync)));
+
+    /// <summary>Starts servers for a test that breaks or configures them, and opens a cluster there.</summary>
     /// <param name="slots">The number of servers, 1 to 9.</param>
     /// <param name="acceptors">The options of the acceptors; null for long timeouts.</param>
     /// <param name="init">The options of the init, such as the quorums; null for the defaults.</param>
@@ -43,10 +46,7 @@ public sealed class PostgresTestCluster : IAsyncDisposable
         try
         {
             var servers = await Task.WhenAll(starts);
-            string[] connectionStrings = [.. servers.Select(started => started.ConnectionString())];
-            await PostgresCluster.InitializeAsync(connectionStrings, init);
-            var cluster = await PostgresCluster.OpenAsync(connectionStrings, acceptors ?? Patient);
-            return new PostgresTestCluster(servers, cluster);
+            return await OpenAsync(servers, [.. servers.Select(one => one.ConnectionString())], acceptors, init);
         }
         catch
         {
@@ -68,9 +68,9 @@ public sealed class PostgresTestCluster : IAsyncDisposable
     {
         const string Marks = "public.marks_written";
         var commits = 0L;
-        foreach (var connectionString in ConnectionStrings)
+        foreach (var server in Servers)
         {
-            await using var source = NpgsqlDataSource.Create(connectionString);
+            await using var source = NpgsqlDataSource.Create(server.ConnectionString());
             await using var known = source.CreateCommand($"SELECT to_regclass('{Marks}') IS NOT NULL");
             if (!(bool)(await known.ExecuteScalarAsync())!)
             {
@@ -106,13 +106,31 @@ public sealed class PostgresTestCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Closes the cluster and removes the servers.</summary>
+    /// <summary>Closes the cluster and removes its databases.</summary>
     public async ValueTask DisposeAsync()
     {
         await Cluster.DisposeAsync();
-        foreach (var server in Servers)
+        foreach (var (slot, connectionString) in ConnectionStrings.Index())
         {
-            await server.DisposeAsync();
+            if (_own is not null)
+            {
+                await _own[slot].DisposeAsync();
+                continue;
+            }
+
+            var database = new NpgsqlConnectionStringBuilder(connectionString).Database;
+            await (await SharedServers.PostgresAsync(slot)).ExecuteAsync($"DROP DATABASE IF EXISTS {database} (FORCE)");
         }
+    }
+
+    private static async Task<PostgresTestCluster> OpenAsync(
+        PostgresServer[]? own,
+        string[] connectionStrings,
+        PostgresAcceptorOptions? acceptors = null,
+        PostgresInitOptions? init = null)
+    {
+        await PostgresCluster.InitializeAsync(connectionStrings, init);
+        var cluster = await PostgresCluster.OpenAsync(connectionStrings, acceptors ?? PatientOptions.Acceptors);
+        return new PostgresTestCluster(own, connectionStrings, cluster);
     }
 }
