@@ -40,25 +40,36 @@ public class MariaDb : DatabaseServer
     public override Task<string> NewDatabaseAsync() => Server.CreateReplicaAsync(NewName());
 
     public override async ValueTask InitializeAsync() =>
-        _server = SkipReason is null ? Scope.AddServer(await StartAsync()) : null;
+        _server = SkipReason is null ? await OpenAsync() : null;
 
-    protected virtual Task<MariaDbServer> StartAsync() => MariaDbServer.StartAsync();
+    protected virtual Task<MariaDbServer> OpenAsync() => SharedServers.MariaDbAsync();
+}
+
+/// <summary>MariaDB for a class whose tests change its settings.</summary>
+public sealed class OwnMariaDb : MariaDb
+{
+    protected override async Task<MariaDbServer> OpenAsync() => Scope.AddServer(await MariaDbServer.StartAsync());
 }
 
 /// <summary>MariaDB with defaults on which the statements would go wrong, if a session kept them.</summary>
 public sealed class OddMariaDb : MariaDb
 {
-    protected override Task<MariaDbServer> StartAsync() => MariaDbServer.StartAsync(
+    protected override async Task<MariaDbServer> OpenAsync() => Scope.AddServer(await MariaDbServer.StartAsync(
         "--sql-mode=NO_BACKSLASH_ESCAPES,ANSI_QUOTES,EMPTY_STRING_IS_NULL", "--transaction-isolation=READ-UNCOMMITTED",
         "--autocommit=0", "--completion-type=CHAIN", "--default-storage-engine=MyISAM", "--log-bin=binary",
-        "--sync-binlog=1", "--binlog-format=STATEMENT", "--max-allowed-packet=4M");
+        "--sync-binlog=1", "--binlog-format=STATEMENT", "--max-allowed-packet=4M"));
 }
 
 public class MySql84 : MariaDb
 {
     protected override string? SkipReason => MariaDbServer.MySqlSkipReason;
 
-    protected override Task<MariaDbServer> StartAsync() => MariaDbServer.StartMySqlAsync();
+    protected override Task<MariaDbServer> OpenAsync() => SharedServers.MySqlAsync();
+}
+
+public sealed class OwnMySql84 : MySql84
+{
+    protected override async Task<MariaDbServer> OpenAsync() => Scope.AddServer(await MariaDbServer.StartMySqlAsync());
 }
 
 /// <summary>MySQL through Oracle's driver.</summary>

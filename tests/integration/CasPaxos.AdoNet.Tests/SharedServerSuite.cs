@@ -113,7 +113,7 @@ public abstract class SharedServerSuite(MariaDb shared) : IDisposable
     }
 }
 
-public sealed class SharedMariaDb(MariaDb server) : SharedServerSuite(server), IClassFixture<MariaDb>;
+public sealed class SharedMariaDb(OwnMariaDb server) : SharedServerSuite(server), IClassFixture<OwnMariaDb>;
 
 [Trait("Category", "Slow")]
-public sealed class SharedMySql(MySql84 server) : SharedServerSuite(server), IClassFixture<MySql84>;
+public sealed class SharedMySql(OwnMySql84 server) : SharedServerSuite(server), IClassFixture<OwnMySql84>;

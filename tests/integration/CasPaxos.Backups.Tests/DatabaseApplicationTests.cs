@@ -11,18 +11,17 @@ using Microsoft.Extensions.Logging;
 namespace CasPaxos.Backups.Tests;
 
 /// <summary>An application whose providers have databases of their own, as in their reference.</summary>
-public sealed class DatabaseApplicationTests : IAsyncLifetime
+public sealed class DatabaseApplicationTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new("caspaxos-application-");
     private readonly RecordingLogger _log = new();
-    private PostgresServer? _server;
 
     private string Place => _folder.PathOf("place");
 
     [Fact]
     public async Task Backup_settings_without_the_register_service_log_an_error_and_degrade_the_health()
     {
-        using var host = await StartAsync(await InitializeAsync("shop"), service: null);
+        using var host = await StartAsync(await InitializeAsync(), service: null);
 
         var health = await Eventually.ReachedAsync(
             () => host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(),
@@ -37,7 +36,7 @@ public sealed class DatabaseApplicationTests : IAsyncLifetime
     [Trait("Category", "Slow")]
     public async Task A_provider_outside_the_slots_of_the_service_is_named()
     {
-        using var host = await StartAsync(await InitializeAsync("shop"), await InitializeAsync("other"));
+        using var host = await StartAsync(await InitializeAsync(), await InitializeAsync());
 
         Assert.Contains("Default", Assert.Single(_log.Messages, text => text.Contains("does not cover")));
         var storage = host.Services.GetRequiredService<Orleans.ProviderHosts>().Hosts.First().View.Configuration;
@@ -51,7 +50,7 @@ public sealed class DatabaseApplicationTests : IAsyncLifetime
     [Trait("Category", "Slow")]
     public async Task With_the_service_backups_are_made_and_a_damaged_scheduled_backup_is_made_again()
     {
-        var database = await InitializeAsync("shop");
+        var database = await InitializeAsync();
         using var host = await StartAsync(database, database);
         await Eventually.HoldsAsync(() => Task.FromResult(_log.Ids.Contains(2782) && _log.Ids.Contains(2786)));
         var file = Directory.GetFiles(_folder.PathOf("daily"), "*.gz").Single();
@@ -67,20 +66,16 @@ public sealed class DatabaseApplicationTests : IAsyncLifetime
         await host.StopAsync();
     }
 
-    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
-
-    public async ValueTask DisposeAsync()
+    public void Dispose()
     {
-        await (_server?.DisposeAsync() ?? ValueTask.CompletedTask);
         _folder.Dispose();
         _log.Dispose();
     }
 
-    private async Task<string> InitializeAsync(string name)
+    private static async Task<string> InitializeAsync()
     {
         Skip.For(PostgresBinaries.SkipReason);
-        _server ??= await PostgresServer.StartAsync();
-        var database = await _server.CreateDatabaseAsync(name);
+        var database = await SharedServers.NewPostgresDatabaseAsync();
         await PostgresCluster.InitializeAsync([database]);
         return database;
     }

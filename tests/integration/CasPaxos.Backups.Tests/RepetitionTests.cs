@@ -271,10 +271,9 @@ public sealed class RepetitionTests : IDisposable
     private async Task RepeatCommandAsync(string[] time, int minutesAgo)
     {
         Skip.For(PostgresBinaries.SkipReason);
-        await using var server = await PostgresServer.StartAsync();
         var environment = new Dictionary<string, string>
         {
-            ["CASPAXOS_DIRECT"] = await server.CreateDatabaseAsync("staging"),
+            ["CASPAXOS_DIRECT"] = await SharedServers.NewPostgresDatabaseAsync(),
             ["CASPAXOS_TIMEOUT"] = "60",
         };
         await BackUpAsync(minutesAgo: 30);

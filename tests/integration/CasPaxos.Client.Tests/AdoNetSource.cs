@@ -30,8 +30,6 @@ public sealed class AdoNetSource : IAsyncLifetime
     private static readonly Guid[] Guids =
         [Guid.Empty, new("00000000-0000-0000-0000-000000000005"), new("0f8b6d2c-1a5e-4f0b-9c3d-77aa10e0b1ff")];
 
-    private PostgresServer? _server;
-
     /// <summary>The database.</summary>
     internal string Database { get; private set; } = "";
 
@@ -78,9 +76,9 @@ public sealed class AdoNetSource : IAsyncLifetime
     }
 
     /// <summary>Makes a database with an empty table.</summary>
-    internal async Task<string> NewDatabaseAsync(string name)
+    internal static async Task<string> NewDatabaseAsync()
     {
-        var database = await _server!.CreateDatabaseAsync(name);
+        var database = await SharedServers.NewPostgresDatabaseAsync();
         await RunAsync(
             database, await File.ReadAllTextAsync(Checkout.PathOf("sql", "orleans-storage", "postgresql.sql")));
         return database;
@@ -100,18 +98,11 @@ public sealed class AdoNetSource : IAsyncLifetime
             return;
         }
 
-        _server = await PostgresServer.StartAsync(new PostgresServerOptions { InMemory = true });
-        Database = await NewDatabaseAsync("stock");
+        Database = await NewDatabaseAsync();
         await WriteNotesAsync("Npgsql", Database);
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        if (_server is not null)
-        {
-            await _server.DisposeAsync();
-        }
-    }
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     /// <summary>The row of a text key. Two texts with the same row would conflict.</summary>
     private static StockKey RowOf(ITextNoteGrain grain) => StockKey.Of(grain.GetGrainId().Key);

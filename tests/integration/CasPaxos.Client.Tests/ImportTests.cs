@@ -162,7 +162,7 @@ public sealed class ImportTests(PostgresFixture postgres, AdoNetSource source) :
     public async Task Every_page_is_read_and_rows_that_are_there_twice_are_refused()
     {
         Need();
-        var database = await source.NewDatabaseAsync("pages");
+        var database = await AdoNetSource.NewDatabaseAsync();
         var keys = Enumerable.Range(0, 1200).Select(i => StockKey.Of(GrainIdKeyExtensions.CreateIntegerKey(i)));
         var rows = keys.Select(key => $"({key.Hash}, 0, {key.N1}, 7, 'note', NULL, 's', '\\x01', now(), 1)").ToList();
         var twice = string.Join(", ", [.. rows, .. rows[..600], .. rows[600..601], .. rows[600..601]]);
@@ -182,7 +182,7 @@ public sealed class ImportTests(PostgresFixture postgres, AdoNetSource source) :
     {
         Need();
         var empty = postgres.Cluster.Servers[0].ConnectionString();
-        var database = await source.NewDatabaseAsync("large");
+        var database = await AdoNetSource.NewDatabaseAsync();
         var key = StockKey.Of(GrainIdKeyExtensions.CreateIntegerKey(1));
         await AdoNetSource.RunAsync(
             database,
@@ -203,7 +203,7 @@ public sealed class ImportTests(PostgresFixture postgres, AdoNetSource source) :
     public async Task States_in_the_columns_of_older_versions_are_not_taken_for_cleared_ones()
     {
         Need();
-        var database = await source.NewDatabaseAsync("columns");
+        var database = await AdoNetSource.NewDatabaseAsync();
         string Row(int i, string binary, string json, string xml)
         {
             var key = StockKey.Of(GrainIdKeyExtensions.CreateIntegerKey(i));

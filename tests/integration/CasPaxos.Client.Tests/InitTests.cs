@@ -72,8 +72,9 @@ public sealed class InitTests : IDisposable
     public async Task Init_makes_a_cluster_of_databases()
     {
         Skip.For(PostgresBinaries.SkipReason);
-        await using var server = await PostgresServer.StartAsync(new PostgresServerOptions { InMemory = true });
-        string[] slots = [server.ConnectionString(), await server.CreateDatabaseAsync("second")];
+        var server = await SharedServers.PostgresAsync();
+        string[] slots =
+            [await SharedServers.NewPostgresDatabaseAsync(), await SharedServers.NewPostgresDatabaseAsync()];
         var variables = new Dictionary<string, string>
         {
             ["CASPAXOS_DIRECT"] = $"{string.Join('|', slots)}\r\n",

@@ -6,13 +6,13 @@ namespace CasPaxos.Client.Tests;
 /// <summary>An import stores a large row in parts.</summary>
 [Collection(PostgresFixture.Collection)]
 [Trait("Category", "Slow")]
-public sealed class LargeImportTests(PostgresFixture postgres, AdoNetSource source) : IClassFixture<AdoNetSource>
+public sealed class LargeImportTests(PostgresFixture postgres)
 {
     [Fact]
     public async Task A_large_row_is_created_recognised_and_overwritten()
     {
         Skip.For(PostgresBinaries.SkipReason);
-        var database = await source.NewDatabaseAsync("parts");
+        var database = await AdoNetSource.NewDatabaseAsync();
         var key = StockKey.Of(GrainIdKeyExtensions.CreateIntegerKey(1));
         await AdoNetSource.RunAsync(
             database,

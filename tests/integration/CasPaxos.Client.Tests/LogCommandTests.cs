@@ -65,8 +65,8 @@ public sealed class LogCommandTests(PostgresFixture postgres)
     {
         Skip.For(PostgresBinaries.SkipReason);
         using var folder = new TemporaryFolder("caspaxos-logs-");
-        await using var source = await PostgresTestCluster.StartAsync(slots: 1, server: new() { InMemory = true });
-        await using var target = await PostgresTestCluster.StartAsync(slots: 1, server: new() { InMemory = true });
+        await using var source = await PostgresTestCluster.ShareAsync(slots: 1);
+        await using var target = await PostgresTestCluster.ShareAsync(slots: 1);
         await using var before = LogsOf(source);
         await using var after = LogsOf(target);
         var state = await AppendAsync(before.GetLog("kept"), 0, 30);

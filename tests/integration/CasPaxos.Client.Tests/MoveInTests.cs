@@ -158,8 +158,7 @@ public sealed class MoveInTests(AdoNetSource source) : IClassFixture<AdoNetSourc
         Cli.RunAsync([.. arguments, "--direct", registers.ConnectionStrings[0]]);
 
     /// <summary>A record of a move would disturb the other tests of this service.</summary>
-    private static Task<PostgresTestCluster> OwnRegistersAsync() =>
-        PostgresTestCluster.StartAsync(1, server: new PostgresServerOptions { InMemory = true });
+    private static Task<PostgresTestCluster> OwnRegistersAsync() => PostgresTestCluster.ShareAsync(slots: 1);
 
     private Task<CliResult> ImportAsync(PostgresTestCluster registers, string[] arguments) => RunAsync(
         registers, ["import-adonet", "--from", source.Database, "--service-id", AdoNetSource.Service, .. arguments]);

@@ -3,31 +3,8 @@ using CasPaxos.Testing;
 
 namespace CasPaxos.Client.Tests;
 
-/// <summary>A server of MariaDB or MySQL, which the tests of a class share.</summary>
-public abstract class MySqlSource(string? skipReason, Func<Task<MariaDbServer>> start) : IAsyncLifetime
-{
-    private MariaDbServer? _server;
-
-    internal MariaDbServer Server
-    {
-        get
-        {
-            Skip.For(skipReason);
-            return _server!;
-        }
-    }
-
-    public async ValueTask InitializeAsync() => _server = skipReason is null ? await start() : null;
-
-    public ValueTask DisposeAsync() => _server?.DisposeAsync() ?? ValueTask.CompletedTask;
-}
-
-public sealed class MariaDbSource() : MySqlSource(MariaDbServer.SkipReason, () => MariaDbServer.StartAsync());
-
-public sealed class MySql84Source() : MySqlSource(MariaDbServer.MySqlSkipReason, () => MariaDbServer.StartMySqlAsync());
-
 /// <summary>An import from Orleans' table on MariaDB or MySQL, into a replica on the same server.</summary>
-public abstract class MySqlImportSuite(MySqlSource source)
+public abstract class MySqlImportSuite(string? skipReason, Func<Task<MariaDbServer>> server)
 {
     private const string Invariant = $"Invariant={MariaDbServer.Invariant};";
 
@@ -44,7 +21,7 @@ public abstract class MySqlImportSuite(MySqlSource source)
     private readonly string _name = $"t{Guid.NewGuid():n}";
     private string _replica = "";
 
-    private MariaDbServer Server => source.Server;
+    private MariaDbServer Server { get; set; } = null!;
 
     [Theory]
     [InlineData(true)]
@@ -144,6 +121,8 @@ public abstract class MySqlImportSuite(MySqlSource source)
 
     private async Task CreateAsync(bool isOrleansScript)
     {
+        Skip.For(skipReason);
+        Server = await server();
         await Server.CreateStorageAsync(_name);
         await (isOrleansScript ? Server.ExecuteAsync(AsOrleansHasIt, _name) : Task.CompletedTask);
         _replica = await Server.CreateReplicaAsync($"{_name}_replica");
@@ -157,7 +136,8 @@ public abstract class MySqlImportSuite(MySqlSource source)
         RunAsync(["import-adonet", "--json", "--from", Invariant + Server.ConnectionString(_name), .. arguments]);
 }
 
-public sealed class ImportFromMariaDb(MariaDbSource source) : MySqlImportSuite(source), IClassFixture<MariaDbSource>;
+public sealed class ImportFromMariaDb()
+    : MySqlImportSuite(MariaDbServer.SkipReason, static () => SharedServers.MariaDbAsync());
 
 [Trait("Category", "Slow")]
-public sealed class ImportFromMySql(MySql84Source source) : MySqlImportSuite(source), IClassFixture<MySql84Source>;
+public sealed class ImportFromMySql() : MySqlImportSuite(MariaDbServer.MySqlSkipReason, SharedServers.MySqlAsync);

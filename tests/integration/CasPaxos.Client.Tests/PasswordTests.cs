@@ -45,8 +45,10 @@ public sealed class PasswordTests : IDisposable
     [Fact]
     public async Task Commands_reach_a_database_by_its_URI_and_do_not_show_a_wrong_password()
     {
-        var server = _scope.AddServer(await PostgresServer.StartAsync());
-        var uri = $"postgresql://postgres:{Uri.EscapeDataString(server.Password)}@127.0.0.1:{server.Port}/postgres";
+        Skip.For(PostgresBinaries.SkipReason);
+        var server = await SharedServers.PostgresAsync();
+        await server.CreateDatabaseAsync("by_uri");
+        var uri = $"postgresql://postgres:{Uri.EscapeDataString(server.Password)}@127.0.0.1:{server.Port}/by_uri";
         var wrong = $"postgres://postgres:{Mark}@127.0.0.1:{server.Port}";
 
         var init = await Cli.RunAsync(["init", "--direct", uri, "--timeout", "60"]);

@@ -15,8 +15,7 @@ public sealed class UnfenceGrainTests
     public async Task Only_idle_grains_without_a_state_lose_their_fences_and_all_grains_go_on()
     {
         Skip.For(PostgresBinaries.SkipReason);
-        await using var slots =
-            await PostgresTestCluster.StartAsync(1, server: new PostgresServerOptions { InMemory = true });
+        await using var slots = await PostgresTestCluster.ShareAsync(slots: 1);
         await using var silo = await AdoNetSource.StartSiloAsync(silo => silo
             .AddCasPaxos((CasPaxosOptions options) =>
             {

@@ -41,9 +41,8 @@ public sealed class WholeImportTests
     public async Task Every_grain_finds_what_it_had_on_PostgreSQL()
     {
         Skip.For(PostgresBinaries.SkipReason);
-        await using var cluster =
-            await PostgresTestCluster.StartAsync(1, server: new PostgresServerOptions { InMemory = true });
-        var old = await cluster.Servers[0].CreateDatabaseAsync("old");
+        await using var cluster = await PostgresTestCluster.ShareAsync(slots: 1);
+        var old = await SharedServers.NewPostgresDatabaseAsync();
         foreach (var script in (string[])["bench/orleans/reminders.sql", "sql/orleans-storage/postgresql.sql"])
         {
             await AdoNetSource.RunAsync(old, await File.ReadAllTextAsync(Checkout.PathOf(script.Split('/'))));
@@ -58,7 +57,7 @@ public sealed class WholeImportTests
     public async Task Every_grain_finds_what_it_had_on_MariaDB_also_from_a_column_of_JSON()
     {
         Skip.For(MariaDbServer.SkipReason);
-        await using var server = await MariaDbServer.StartAsync();
+        var server = await SharedServers.MariaDbAsync();
         await server.CreateStorageAsync("old");
         await server.ExecuteAsync(MariaDbReminders, "old");
         var (old, replica) = (server.ConnectionString("old"), await server.CreateReplicaAsync("replica"));

@@ -5,7 +5,7 @@ namespace CasPaxos.Docs.Tests;
 /// <summary>What no program of the manual waits for, on three MariaDB servers.</summary>
 [Collection(CommandTests.OneAtATime)]
 [UnsupportedOSPlatform("windows")]
-public sealed class AdoNetHousekeepingTests(ProgramDatabases databases) : IClassFixture<ProgramDatabases>
+public sealed class AdoNetHousekeepingTests
 {
     private const string Program = """
         using CasPaxos;
@@ -77,7 +77,7 @@ public sealed class AdoNetHousekeepingTests(ProgramDatabases databases) : IClass
     [Trait("Category", "Slow")]
     public async Task A_large_state_is_stored_expires_and_leaves_the_tables()
     {
-        await using var servers = await ProgramServers.StartAsync(ProgramServers.OnMariaDb(Program), databases);
+        await using var servers = await ProgramServers.StartAsync(ProgramServers.OnMariaDb(Program));
         using var program = new ProgramRunner(servers.Text);
         servers.Settings.ToList().ForEach(setting => program.Settings[setting.Key] = setting.Value);
 

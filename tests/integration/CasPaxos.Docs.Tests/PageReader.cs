@@ -233,10 +233,12 @@ internal sealed class PageReader : IAsyncDisposable
     /// <summary>Provides the old storage with its table, and initialised databases for the slots.</summary>
     private static async Task<PageReader> OfGrainStorageAsync()
     {
-        var databases = await PostgresTestCluster.StartAsync(server: new PostgresServerOptions { InMemory = true });
-        var old = await databases.Servers[0].CreateDatabaseAsync("old");
-        await databases.Servers[0].ExecuteAsync(
-            await File.ReadAllTextAsync(Checkout.PathOf("sql", "orleans-storage", "postgresql.sql")), "old");
+        var databases = await PostgresTestCluster.ShareAsync();
+        var server = await SharedServers.PostgresAsync();
+        var name = SharedServers.NewName();
+        var old = await server.CreateDatabaseAsync(name);
+        await server.ExecuteAsync(
+            await File.ReadAllTextAsync(Checkout.PathOf("sql", "orleans-storage", "postgresql.sql")), name);
         return new PageReader(
             new PageShell(),
             [
@@ -253,7 +255,7 @@ internal sealed class PageReader : IAsyncDisposable
     /// </summary>
     private static async Task<PageReader> OfSamplesAsync()
     {
-        var databases = await PostgresTestCluster.StartAsync(server: new PostgresServerOptions { InMemory = true });
+        var databases = await PostgresTestCluster.ShareAsync();
         var shell = new PageShell();
         shell.Variables["SiloPort"] = shell.Scope.NextPort().ToString(CultureInfo.InvariantCulture);
         shell.Variables["GatewayPort"] = shell.Scope.NextPort().ToString(CultureInfo.InvariantCulture);

@@ -29,20 +29,20 @@ internal sealed class ProgramServers : IAsyncDisposable
     /// <summary>Returns the arguments of the first start, or of the second.</summary>
     public Func<bool, string[]> ArgumentsOf { get; private set; } = _ => [];
 
-    public static async Task<ProgramServers> StartAsync(string text, ProgramDatabases databases)
+    public static async Task<ProgramServers> StartAsync(string text)
     {
         var servers = new ProgramServers(text);
         try
         {
             await (text switch
             {
-                _ when text.Contains("MovePhase") => servers.AddOldStorageAsync(databases),
+                _ when text.Contains("MovePhase") => servers.AddOldStorageAsync(),
                 _ when text.Contains("GetSection(\"Databases\")") => servers.AddMariaDbAsync(),
                 _ when text.Contains("client.UseCasPaxosCluster(") && text.Contains("GetRegister<") =>
                     servers.AddClusterOfClientAsync(),
                 _ when text.Contains("\"CasPaxos:Cluster\"") => servers.MakeItANodeAsync(),
                 _ when text.Contains("Host=db0") || text.Contains("GetSection(\"CasPaxos\")") =>
-                    servers.AddDatabasesAsync(databases),
+                    servers.AddDatabasesAsync(),
                 _ when text.Contains("client.UseLocalhostClustering()") => servers.AddLocalSiloAsync(),
                 _ when text.Contains(":7070") || text.Contains(":8080") => servers.AddNodeAsync(),
                 _ => Task.CompletedTask,
@@ -72,6 +72,21 @@ internal sealed class ProgramServers : IAsyncDisposable
     public Task InitializeAsync() => _ownNode is null ? Task.CompletedTask : TestNodes.InitializeAsync([_ownNode]);
 
     public ValueTask DisposeAsync() => _scope.DisposeAsync();
+
+    /// <summary>Creates an empty database on a shared server. Skips the test if PostgreSQL is missing.</summary>
+    public static Task<string> NewDatabaseAsync(int server = 0)
+    {
+        Skip.For(PostgresBinaries.SkipReason);
+        return SharedServers.NewPostgresDatabaseAsync(server);
+    }
+
+    private static async Task AddOrleansTablesAsync(string database)
+    {
+        await using var source = Npgsql.NpgsqlDataSource.Create(database);
+        await using var script = source.CreateCommand(
+            await File.ReadAllTextAsync(Checkout.PathOf("sql", "orleans-storage", "postgresql.sql")));
+        await script.ExecuteNonQueryAsync();
+    }
 
     /// <summary>A folder stands for a bucket, so that no program looks for the servers of a cloud.</summary>
     private Task MakeItANodeAsync()
@@ -105,20 +120,20 @@ internal sealed class ProgramServers : IAsyncDisposable
             .ToDictionary(one => one.Key, one => one.Value!);
     }
 
-    private async Task AddOldStorageAsync(ProgramDatabases databases)
+    private async Task AddOldStorageAsync()
     {
-        var old = (await databases.CreateAsync())[0];
-        await ProgramDatabases.AddOrleansTablesAsync(old);
+        var old = await NewDatabaseAsync();
+        await AddOrleansTablesAsync(old);
         ArgumentsOf = isFirst => [isFirst ? "Prepare" : "Move", old];
     }
 
     /// <summary>PostgreSQL stands for SQL Server too.</summary>
-    private async Task AddDatabasesAsync(ProgramDatabases databases)
+    private async Task AddDatabasesAsync()
     {
-        var slots = await databases.CreateAsync();
+        var slots = await Task.WhenAll(Enumerable.Range(0, 3).Select(NewDatabaseAsync));
         if (Text.Contains("Server=db1"))
         {
-            await ProgramDatabases.AddOrleansTablesAsync(slots[1]);
+            await AddOrleansTablesAsync(slots[1]);
         }
 
         if (Text.Contains(Init))
@@ -135,14 +150,15 @@ internal sealed class ProgramServers : IAsyncDisposable
             .Replace("Microsoft.Data.SqlClient", "Npgsql");
     }
 
-    /// <summary>Provides three initialised MariaDB servers, and a silo on them if the program is a client.</summary>
+    /// <summary>Provides three initialised MariaDB databases, and a silo on them if the program is a client.</summary>
     private async Task AddMariaDbAsync()
     {
         Skip.For(MariaDbServer.SkipReason);
         List<string> replicas = [];
         while (replicas.Count < 3)
         {
-            replicas.Add(await _scope.AddServer(await MariaDbServer.StartAsync()).CreateReplicaAsync("shop"));
+            var server = await SharedServers.MariaDbAsync(replicas.Count);
+            replicas.Add(await server.CreateReplicaAsync(SharedServers.NewName()));
         }
 
         Settings = replicas.Index().ToDictionary(one => $"Databases:{one.Index}", one => one.Item);

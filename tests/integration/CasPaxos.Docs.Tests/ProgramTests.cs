@@ -9,7 +9,7 @@ namespace CasPaxos.Docs.Tests;
 /// </summary>
 [Collection(CommandTests.OneAtATime)]
 [UnsupportedOSPlatform("windows")]
-public sealed partial class ProgramTests(ProgramDatabases databases) : IClassFixture<ProgramDatabases>
+public sealed partial class ProgramTests
 {
     private const string View = "docs/queries.md 1";
 
@@ -98,7 +98,7 @@ public sealed partial class ProgramTests(ProgramDatabases databases) : IClassFix
     public async Task The_example_of_a_projection_gets_a_row_for_each_deposit()
     {
         var parts = Manual.Today.ExamplesOf("docs/queries.md").FindAll(example => example.Contains("ReportDb"));
-        var database = (await databases.CreateAsync())[0];
+        var database = await ProgramServers.NewDatabaseAsync();
         using var program = new ProgramRunner("using CasPaxos.Orleans; using Microsoft.EntityFrameworkCore;\n"
             + Programs["docs/event-sourcing.md 1"]
                 .Replace("using var host", $$"""
@@ -134,11 +134,11 @@ public sealed partial class ProgramTests(ProgramDatabases databases) : IClassFix
             $"Expected:\n{expected}\nIt ended with {run.ExitCode}, and printed:\n{run.Printed}\nIts log:\n{run.Log}");
     }
 
-    private async Task RunTwiceAsync(string text)
+    private static async Task RunTwiceAsync(string text)
     {
         var (first, second) = Prints.FirstOrDefault(one => text.Contains(one.Key), new("", ("", ""))).Value;
         var isEndless = Endless().IsMatch(text);
-        await using var servers = await ProgramServers.StartAsync(text, databases);
+        await using var servers = await ProgramServers.StartAsync(text);
         using var program = new ProgramRunner(servers.Text);
         servers.Settings.ToList().ForEach(setting => program.Settings[setting.Key] = setting.Value);
 

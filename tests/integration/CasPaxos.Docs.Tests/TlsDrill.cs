@@ -147,8 +147,8 @@ internal sealed class TlsDrill(PageShell shell) : IDrill
 
     private async Task StartDatabasesAsync()
     {
-        var servers = await ReplicaServer.StartAllAsync(shell.Scope, Enumerable.Repeat(DatabaseProduct.Postgres, 3));
-        Databases = string.Join('|', servers.Select(server => server.ConnectionString));
+        Databases = string.Join(
+            '|', await Task.WhenAll(Enumerable.Range(0, 3).Select(SharedServers.NewPostgresDatabaseAsync)));
     }
 
     private async Task FillDiskAsync()

@@ -27,15 +27,14 @@ public sealed class ChangeLogSampleTests(SampleServer samples)
     [MemberData(nameof(Releases))]
     public async Task The_logs_in_MariaDB_go_on(string release)
     {
-        Skip.For(MariaDbServer.SkipReason);
-        await using var scope = new TestScope();
-        var server = scope.AddServer(await MariaDbServer.StartAsync());
-        var databases = await SampleServer.LoadMariaDbAsync(server, release);
+        var prefix = SharedServers.NewName();
+        var databases = await SampleServer.LoadMariaDbAsync(release, prefix);
+        var server = await SharedServers.MariaDbAsync();
 
         await GoOnAsync(
             ["--allow-shared-server", .. databases.SelectMany(database => new[] { "--direct", database })],
             (slot, key) => server.QueryAsync(
-                $"SELECT COUNT(*) FROM caspaxos_change WHERE register_key = '{key}'", $"mariadb{slot}"));
+                $"SELECT COUNT(*) FROM caspaxos_change WHERE register_key = '{key}'", $"{prefix}{slot}"));
     }
 
     private static async Task GoOnAsync(string[] direct, Func<int, string, Task<object?>> countEntries)

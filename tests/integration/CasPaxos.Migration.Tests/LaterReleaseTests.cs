@@ -39,10 +39,7 @@ public sealed class LaterReleaseTests(SampleServer samples)
     [MemberData(nameof(ReleasesOnMariaDb))]
     public async Task Databases_in_MariaDB_open(string release)
     {
-        Skip.For(MariaDbServer.SkipReason);
-        await using var scope = new TestScope();
-        var server = scope.AddServer(await MariaDbServer.StartAsync());
-        var databases = await SampleServer.LoadMariaDbAsync(server, release);
+        var databases = await SampleServer.LoadMariaDbAsync(release, SharedServers.NewName());
 
         using (var cluster = await ClusterSlots.OpenAsync(
             [.. databases.Select(static (text, slot) => DatabaseStores.Of(text, slot, PatientOptions.Acceptors))],

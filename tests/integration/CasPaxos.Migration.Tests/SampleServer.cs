@@ -66,24 +66,29 @@ public sealed class SampleServer : IAsyncLifetime
     }
 
     /// <summary>Loads the three MariaDB databases of a sample, and returns their connection strings.</summary>
-    internal static Task<string[]> LoadMariaDbAsync(MariaDbServer server, string release) =>
-        Task.WhenAll(Sample.Slots.Select(async slot =>
+    /// <param name="prefix">Their names are this and their slot.</param>
+    internal static async Task<string[]> LoadMariaDbAsync(string release, string prefix)
+    {
+        Skip.For(MariaDbServer.SkipReason);
+        var server = await SharedServers.MariaDbAsync();
+        return await Task.WhenAll(Sample.Slots.Select(async slot =>
         {
-            var database = await server.CreateReplicaAsync($"mariadb{slot}");
-            await server.ExecuteAsync(await ReadDumpAsync(release, $"mariadb{slot}"), $"mariadb{slot}");
+            var database = await server.CreateReplicaAsync($"{prefix}{slot}");
+            await server.ExecuteAsync(await ReadDumpAsync(release, $"mariadb{slot}"), $"{prefix}{slot}");
             return database;
         }));
+    }
 
     public async ValueTask InitializeAsync()
     {
         if (PostgresBinaries.SkipReason is null)
         {
-            _server = await PostgresServer.StartAsync(new PostgresServerOptions { InMemory = true });
+            _server = await SharedServers.PostgresAsync();
             await _server.ExecuteAsync("CREATE ROLE caspaxos_acceptor; CREATE ROLE caspaxos_eraser");
         }
     }
 
-    public ValueTask DisposeAsync() => _server?.DisposeAsync() ?? ValueTask.CompletedTask;
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     internal static async Task<string> ReadDumpAsync(string release, string database)
     {

@@ -3,13 +3,12 @@ using Npgsql;
 
 namespace CasPaxos.Postgres.Tests;
 
-/// <summary>One server for all tests that do not harm it. Each test has its own database there.</summary>
+/// <summary>The shared server, for tests that run in turn because their logins have fixed names.</summary>
 public sealed class SharedServer : IAsyncLifetime
 {
     public const string Name = "shared server";
 
     private PostgresServer? _server;
-    private int _databases;
 
     public PostgresServer Server => _server ?? throw new InvalidOperationException("Call Skip first.");
 
@@ -17,23 +16,17 @@ public sealed class SharedServer : IAsyncLifetime
     {
         if (PostgresBinaries.SkipReason is null)
         {
-            _server = await PostgresServer.StartAsync(new PostgresServerOptions { InMemory = true });
+            _server = await SharedServers.PostgresAsync();
         }
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        if (_server is not null)
-        {
-            await _server.DisposeAsync();
-        }
-    }
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     /// <summary>Makes an empty database.</summary>
     public async Task<string> NewDatabaseAsync()
     {
         Skip.For(PostgresBinaries.SkipReason);
-        return await Server.CreateDatabaseAsync($"test_{Interlocked.Increment(ref _databases)}");
+        return await Server.CreateDatabaseAsync(SharedServers.NewName());
     }
 
     /// <summary>

@@ -170,7 +170,7 @@ public sealed class BackupScheduleTests : IDisposable
     public async Task A_silo_backs_up_its_databases_and_reports_a_folder_that_is_lost()
     {
         Skip.For(PostgresBinaries.SkipReason);
-        await using var postgres = await PostgresTestCluster.StartAsync(server: new() { InMemory = true });
+        await using var postgres = await PostgresTestCluster.ShareAsync();
         await using var silos = await SiloProcessCluster.StartAsync(
             postgres, new() { Silos = 1, MembershipInRegisters = true, Settings = Settings(rate: 1000) });
         using var http = new HttpClient { BaseAddress = silos.HttpUrls[0] };

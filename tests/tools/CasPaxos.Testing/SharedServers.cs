@@ -8,6 +8,8 @@ namespace CasPaxos.Testing;
 /// </summary>
 public static class SharedServers
 {
+    private const string Crowded = "--max-connections=1000";
+
     private static readonly PostgresServerOptions Roomy = new()
     {
         InMemory = true,
@@ -15,18 +17,16 @@ public static class SharedServers
     };
 
     private static readonly ConcurrentDictionary<int, Lazy<Task<PostgresServer>>> Postgres = [];
-
-    private static readonly Lazy<Task<MariaDbServer>> MariaDb =
-        new(static () => MariaDbServer.StartAsync("--max-connections=1000"));
-
-    private static readonly Lazy<Task<MariaDbServer>> MySql =
-        new(static () => MariaDbServer.StartMySqlAsync("--max-connections=1000"));
+    private static readonly ConcurrentDictionary<int, Lazy<Task<MariaDbServer>>> MariaDb = [];
+    private static readonly Lazy<Task<MariaDbServer>> MySql = new(static () => MariaDbServer.StartMySqlAsync(Crowded));
 
     /// <param name="index">Chooses among several servers, because the replicas of a cluster need one each.</param>
     public static Task<PostgresServer> PostgresAsync(int index = 0) =>
         Postgres.GetOrAdd(index, static _ => new(static () => PostgresServer.StartAsync(Roomy))).Value;
 
-    public static Task<MariaDbServer> MariaDbAsync() => MariaDb.Value;
+    /// <inheritdoc cref="PostgresAsync"/>
+    public static Task<MariaDbServer> MariaDbAsync(int index = 0) =>
+        MariaDb.GetOrAdd(index, static _ => new(static () => MariaDbServer.StartAsync(Crowded))).Value;
 
     public static Task<MariaDbServer> MySqlAsync() => MySql.Value;
 
