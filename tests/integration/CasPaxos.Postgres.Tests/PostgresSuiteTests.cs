@@ -4,7 +4,6 @@ namespace CasPaxos.Postgres.Tests;
 
 /// <summary>The tests that every kind of store must pass, with a PostgreSQL database.</summary>
 [Collection(SharedServer.Name)]
-[Trait("Category", "Slow")]
 public sealed class PostgresSuiteTests(SharedServer shared) : AcceptorSuite, IAsyncLifetime
 {
     private readonly List<IAsyncDisposable> _opened = [];

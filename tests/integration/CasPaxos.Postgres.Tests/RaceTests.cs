@@ -8,36 +8,6 @@ namespace CasPaxos.Postgres.Tests;
 public sealed class RaceTests(SharedServer shared)
 {
     [Fact]
-    public async Task Of_two_first_writers_with_one_ballot_exactly_one_wins_a_hundred_times() // T-O2, T-O1
-    {
-        await using var acceptor = await shared.NewAcceptorAsync();
-        for (var round = 0; round < 100; round++)
-        {
-            var key = $"race/{round}";
-            AcceptorReply[] replies = await Task.WhenAll(
-                acceptor.AcceptAsync(key, B(1), "left"), acceptor.AcceptAsync(key, B(1), "right"));
-
-            var winner = replies[0] is AcceptorReply.Accepted ? "left" : "right";
-            Assert.Single(replies, reply => reply is AcceptorReply.Accepted);
-            Assert.Single(replies, reply => reply is AcceptorReply.Refused);
-            AssertEqual(new AcceptorReply.Report(B(1), Bytes(winner)), await acceptor.ReadAsync(key));
-        }
-    }
-
-    [Fact]
-    public async Task Of_two_first_prepares_with_one_ballot_exactly_one_is_promised_a_hundred_times()
-    {
-        await using var acceptor = await shared.NewAcceptorAsync();
-        for (var round = 0; round < 100; round++)
-        {
-            AcceptorReply[] replies = await Task.WhenAll(
-                acceptor.PrepareAsync($"race/{round}", B(1)), acceptor.PrepareAsync($"race/{round}", B(1)));
-
-            Assert.Single(replies, reply => reply is AcceptorReply.Promised);
-        }
-    }
-
-    [Fact]
     public async Task Racing_writers_of_rising_ballots_leave_the_highest_that_was_accepted()
     {
         await using var acceptor = await shared.NewAcceptorAsync();

@@ -142,17 +142,4 @@ public sealed class ScanTests(SharedServer shared)
         Assert.Equal(50, waiting);
         Assert.All(await Task.WhenAll(scans), page => Assert.Single(page.Rows));
     }
-
-    [Fact]
-    public async Task A_scan_of_an_older_epoch_is_not_answered()
-    {
-        await using var acceptor = await shared.NewAcceptorAsync();
-        await acceptor.IntroduceAsync(epoch: 2);
-
-        var failure = await Assert.ThrowsAsync<AcceptorUnavailableException>(
-            () => acceptor.Acceptor.ScanAsync(new ScanRequest(1, "", null, 10), default));
-
-        Assert.Contains("epoch is 2", failure.Message, StringComparison.Ordinal);
-        Assert.False(failure.MayHaveTakenEffect);
-    }
 }

@@ -2,15 +2,16 @@ using CasPaxos.Postgres;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 
-namespace CasPaxos.EndToEnd.Tests;
+namespace CasPaxos.Postgres.Tests;
 
 /// <summary>The sample in docs/reference/registers.md compiles and works as described.</summary>
-public sealed class ReadmeTests(ClusterFixture fixture) : IClassFixture<ClusterFixture>
+public sealed class ReadmeTests
 {
     [Fact]
     public async Task The_sample_of_the_readme_runs()
     {
-        var connectionStrings = fixture.Cluster.ConnectionStrings;
+        await using var databases = await ClusterTests.ShareAsync();
+        var connectionStrings = databases.ConnectionStrings;
 
         // <sample>
         await using var cluster = await PostgresCluster.OpenAsync(connectionStrings);
@@ -37,7 +38,7 @@ public sealed class ReadmeTests(ClusterFixture fixture) : IClassFixture<ClusterF
     public void The_readme_shows_this_very_sample()
     {
         var source = File.ReadAllText(
-            Checkout.PathOf("tests", "integration", "CasPaxos.EndToEnd.Tests", "ReadmeTests.cs"));
+            Checkout.PathOf("tests", "integration", "CasPaxos.Postgres.Tests", "ReadmeTests.cs"));
         var readme = File.ReadAllText(Checkout.PathOf("docs", "reference", "registers.md"));
         var sample = Between(source, "// <sample>\n", "        // </sample>")
             .Replace("\n        ", "\n", StringComparison.Ordinal);

@@ -3,7 +3,7 @@ using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Npgsql;
 
-namespace CasPaxos.EndToEnd.Tests;
+namespace CasPaxos.Postgres.Tests;
 
 /// <summary>A client that reaches each server of a cluster through a proxy.</summary>
 internal sealed class ProxiedCluster : IAsyncDisposable
@@ -24,13 +24,10 @@ internal sealed class ProxiedCluster : IAsyncDisposable
 
     public static async Task<ProxiedCluster> OpenAsync(PostgresTestCluster cluster)
     {
-        TcpProxy[] proxies = [.. cluster.Servers.Select(server => new TcpProxy(server.Port))];
-        string[] connectionStrings =
-        [
-            .. cluster.ConnectionStrings.Select((connectionString, slot) =>
-                new NpgsqlConnectionStringBuilder(connectionString) { Port = proxies[slot].Port }.ConnectionString),
-        ];
-        var opened = await PostgresCluster.OpenAsync(connectionStrings, PatientOptions.Acceptors);
+        var ways = cluster.ConnectionStrings.Select(text => new NpgsqlConnectionStringBuilder(text)).ToList();
+        TcpProxy[] proxies = [.. ways.Select(way => new TcpProxy(way.Port))];
+        var opened = await PostgresCluster.OpenAsync(
+            [.. ways.Zip(proxies, (way, proxy) => $"{way};Port={proxy.Port}")], PatientOptions.Acceptors);
         return new ProxiedCluster(opened, proxies);
     }
 

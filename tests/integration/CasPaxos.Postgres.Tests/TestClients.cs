@@ -4,7 +4,7 @@ using CasPaxos.Registers;
 using CasPaxos.Testing;
 using CasPaxos.Testing.Load;
 
-namespace CasPaxos.EndToEnd.Tests;
+namespace CasPaxos.Postgres.Tests;
 
 /// <summary>Clients that each have their own connections, like separate processes.</summary>
 internal sealed class TestClients : IAsyncDisposable
@@ -22,33 +22,23 @@ internal sealed class TestClients : IAsyncDisposable
 
     /// <param name="cluster">The servers.</param>
     /// <param name="count">How many clients.</param>
-    /// <param name="options">Limits; null for the defaults.</param>
+    /// <param name="options">Limits; null for long ones.</param>
     /// <param name="history">The history of other clients of the same registers; null for a new one.</param>
-    /// <param name="acceptors">Limits of the connections; null for the defaults.</param>
     public static async Task<TestClients> OpenAsync(
-        PostgresTestCluster cluster,
-        int count,
-        RegisterClientOptions? options = null,
-        RecordedHistory? history = null,
-        PostgresAcceptorOptions? acceptors = null)
+        PostgresTestCluster cluster, int count, RegisterClientOptions? options = null, RecordedHistory? history = null)
     {
         var clients = new TestClients(history ?? new RecordedHistory());
         for (var i = 0; i < count; i++)
         {
-            var opened = await PostgresCluster.OpenAsync(cluster.ConnectionStrings, acceptors);
+            var opened = await PostgresCluster.OpenAsync(cluster.ConnectionStrings, PatientOptions.Acceptors);
             clients._opened.Add(opened);
-            var client = new RegisterClient(opened.Configuration, opened.Acceptors, catalog: null, options);
+            var client = new RegisterClient(opened.Configuration, opened.Acceptors, null, options ?? PatientOptions.Client);
             clients.Clients.Add(client);
             clients.Recorded.Add(clients.History.Of(client, $"client {i}"));
         }
 
         return clients;
     }
-
-    /// <summary>Opens clients for operations that must succeed, even if the machine stalls.</summary>
-    public static Task<TestClients> OpenPatientAsync(
-        PostgresTestCluster cluster, int count, RecordedHistory? history = null) =>
-        OpenAsync(cluster, count, PatientOptions.Client, history, PatientOptions.Acceptors);
 
     /// <summary>Checks the history of all recorded clients together.</summary>
     public void AssertLinearizable()

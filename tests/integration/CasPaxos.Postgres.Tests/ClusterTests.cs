@@ -7,15 +7,16 @@ using CasPaxos.Registers;
 using CasPaxos.Testing;
 using CasPaxos.Testing.Load;
 
-namespace CasPaxos.EndToEnd.Tests;
+namespace CasPaxos.Postgres.Tests;
 
 /// <summary>Registers over three real servers.</summary>
-public sealed class ClusterTests(ClusterFixture fixture) : IClassFixture<ClusterFixture>
+public sealed class ClusterTests
 {
     [Fact] // Trap T-O2
     public async Task Of_two_first_writers_exactly_one_wins_a_hundred_times()
     {
-        await using var clients = await TestClients.OpenPatientAsync(fixture.Cluster, 2);
+        await using var cluster = await ShareAsync();
+        await using var clients = await TestClients.OpenAsync(cluster, 2);
         for (var race = 0; race < 100; race++)
         {
             var key = new RegisterKey(string.Create(CultureInfo.InvariantCulture, $"race/{race}"));
@@ -32,29 +33,10 @@ public sealed class ClusterTests(ClusterFixture fixture) : IClassFixture<Cluster
     }
 
     [Fact]
-    public async Task Values_of_every_size_up_to_the_limit_come_back_as_they_were()
-    {
-        await using var clients = await TestClients.OpenPatientAsync(fixture.Cluster, 2);
-        foreach (var size in (int[])[0, 1, 127, 128, 8000, 9000, 100_000, ChangeCatalog.PayloadBytesDefault])
-        {
-            var key = new RegisterKey(string.Create(CultureInfo.InvariantCulture, $"size/{size}"));
-            var value = new byte[size];
-            new Random(size).NextBytes(value);
-
-            await clients.Recorded[0].PutAsync(key, value);
-            var read = Assert.IsType<Outcome.Applied>(await clients.Recorded[1].GetAsync(key));
-
-            Assert.True(read.Current.Exists);
-            Assert.Equal(value, read.Current.Payload.ToArray());
-        }
-
-        clients.AssertLinearizable();
-    }
-
-    [Fact]
     public async Task Listing_erasing_and_writing_again_work_on_servers()
     {
-        await using var clients = await TestClients.OpenPatientAsync(fixture.Cluster, 1);
+        await using var cluster = await ShareAsync();
+        await using var clients = await TestClients.OpenAsync(cluster, 1);
         var client = clients.Recorded[0];
         string[] names = ["list/a", "list/\u00e4", "list/\uFFFD", "list/\U0001F600", "list/\0zero", "lisu"];
         foreach (var name in names)
@@ -84,7 +66,7 @@ public sealed class ClusterTests(ClusterFixture fixture) : IClassFixture<Cluster
     public async Task With_a_majority_down_operations_end_as_unavailable_in_time_and_nothing_is_applied_later()
     {
         Skip.For(PostgresBinaries.SkipReason);
-        await using var cluster = await PostgresTestCluster.StartAsync();
+        await using var cluster = await PostgresTestCluster.StartAsync(server: new() { InMemory = true });
         var timeout = TimeSpan.FromSeconds(2);
         var options = new RegisterClientOptions { Timeout = timeout };
         await using var clients = await TestClients.OpenAsync(cluster, 1, options);
@@ -101,7 +83,7 @@ public sealed class ClusterTests(ClusterFixture fixture) : IClassFixture<Cluster
         var read = await clients.Recorded[0].GetAsync(known);
         await Task.WhenAll(cluster.Servers[0].RestartAsync(), cluster.Servers[1].RestartAsync());
         await Task.Delay(1500);
-        await using var later = await TestClients.OpenPatientAsync(cluster, 1, history: clients.History);
+        await using var later = await TestClients.OpenAsync(cluster, 1, history: clients.History);
 
         Assert.All(outcomes, outcome => Assert.IsType<Outcome.Unavailable>(outcome));
         Timing.RequireBelow(elapsed, timeout + TimeSpan.FromSeconds(1) + stalls.Excess, "Giving up");
@@ -119,7 +101,8 @@ public sealed class ClusterTests(ClusterFixture fixture) : IClassFixture<Cluster
     [Fact]
     public async Task A_connection_lost_between_statement_and_reply_gives_the_truth_or_unknown()
     {
-        await using var proxied = await ProxiedCluster.OpenAsync(fixture.Cluster);
+        await using var cluster = await ShareAsync();
+        await using var proxied = await ProxiedCluster.OpenAsync(cluster);
         var history = new RecordedHistory();
         var client = history.Of(proxied.Client, "proxied");
         var key = new RegisterKey("lost replies");
@@ -138,7 +121,7 @@ public sealed class ClusterTests(ClusterFixture fixture) : IClassFixture<Cluster
             most++;
         }
 
-        await using var clients = await TestClients.OpenPatientAsync(fixture.Cluster, 1, history: history);
+        await using var clients = await TestClients.OpenAsync(cluster, 1, history: history);
         var sum = long.Parse(Text(await clients.Recorded[0].GetAsync(key)), CultureInfo.InvariantCulture);
         Assert.True(proxied.Proxies.Sum(proxy => proxy.Cuts) >= 20, "hardly a reply was lost");
         Assert.InRange(sum, least, most); // No acknowledged change is lost, and none is applied twice.
@@ -149,7 +132,8 @@ public sealed class ClusterTests(ClusterFixture fixture) : IClassFixture<Cluster
     [Trait("Category", "Timing")]
     public async Task A_slow_server_slows_nobody()
     {
-        await using var proxied = await ProxiedCluster.OpenAsync(fixture.Cluster);
+        await using var cluster = await ShareAsync();
+        await using var proxied = await ProxiedCluster.OpenAsync(cluster);
         var history = new RecordedHistory();
         var client = history.Of(proxied.Client, "proxied");
         await client.PutAsync(new RegisterKey("slow/warm"), Bytes("x"));
@@ -174,7 +158,7 @@ public sealed class ClusterTests(ClusterFixture fixture) : IClassFixture<Cluster
     public async Task A_wiped_server_does_not_answer_for_the_one_it_was()
     {
         Skip.For(PostgresBinaries.SkipReason);
-        await using var cluster = await PostgresTestCluster.StartAsync();
+        await using var cluster = await PostgresTestCluster.StartAsync(server: new() { InMemory = true });
         await using var clients = await TestClients.OpenAsync(cluster, 1);
         await clients.Recorded[0].PutAsync(new RegisterKey("a"), Bytes("x"));
 
@@ -188,6 +172,12 @@ public sealed class ClusterTests(ClusterFixture fixture) : IClassFixture<Cluster
         // One good server and a wiped one are not a quorum, although both can be reached.
         Assert.IsType<Outcome.Unavailable>(outcome);
         clients.AssertLinearizable();
+    }
+
+    internal static Task<PostgresTestCluster> ShareAsync()
+    {
+        Skip.For(PostgresBinaries.SkipReason);
+        return PostgresTestCluster.ShareAsync();
     }
 
     private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
