@@ -18,7 +18,7 @@ public sealed class BusyImportTests
     {
         var members = Configuration.Majority(Guid.NewGuid(), 1, [Guid.NewGuid()]);
         _store = new MemoryAcceptor(members.Incarnations[0], members);
-        _near = new RegisterClient(members, [_store]);
+        _near = new RegisterClient(members, [_store], options: PatientOptions.Client);
     }
 
     [Fact]
@@ -38,6 +38,7 @@ public sealed class BusyImportTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_register_whose_every_prepare_is_outbid_is_a_conflict()
     {
         var summary = await ImportAsync(Outbid);
@@ -46,6 +47,7 @@ public sealed class BusyImportTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_register_that_an_unanswered_write_has_overwritten_is_no_conflict()
     {
         var isWritten = false;
@@ -62,6 +64,7 @@ public sealed class BusyImportTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_register_whose_every_prepare_fails_stops_the_import()
     {
         var failure = await Assert.ThrowsAsync<RegisterUnavailableException>(() => ImportAsync(

@@ -257,7 +257,8 @@ public sealed class RepetitionTests : IDisposable
     {
         using var stop = new CancellationTokenSource();
         var run = RunAsync(isRestore, at, rate: 1, stop.Token);
-        await Eventually.HoldsAsync(async () => run.IsCompleted || await ListValuesAsync() is [_]);
+        await Eventually.HoldsAsync(async () => run.IsCompleted
+            || await _target.GetAsync(new("k000")) is Outcome.Applied { Current.Exists: true });
         await stop.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => run);
     }

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Net;
 using System.Runtime.Versioning;
 using System.Text.RegularExpressions;
@@ -8,6 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
+using static CasPaxos.Client.Tests.TestNode;
 
 namespace CasPaxos.Client.Tests;
 
@@ -15,12 +15,10 @@ namespace CasPaxos.Client.Tests;
 [UnsupportedOSPlatform("windows")]
 public sealed class BackupTests : IAsyncLifetime
 {
-    private const string Secret = "cluster-0123456789abcdef0123456789";
-
     private readonly TemporaryFolder _folder = new("caspaxos-backup-");
     private readonly List<Application> _applications = [];
 
-    public async ValueTask InitializeAsync() => await File.WriteAllTextAsync(_folder.PathOf("secret"), Secret);
+    public async ValueTask InitializeAsync() => await File.WriteAllTextAsync(_folder.PathOf("secret"), ClusterSecret);
 
     public async ValueTask DisposeAsync()
     {
@@ -47,7 +45,8 @@ public sealed class BackupTests : IAsyncLifetime
 
         var cut = await ShellAsync(next, $"head -n 9 {file} | \"$@\"", "restore", "-", "--init");
         using var killed = CliProcess.Start(["restore", file, "--init", "--rate", "2", .. Direct(next)]);
-        await Eventually.HoldsAsync(() => Task.FromResult(next.Log.Any(line => line.Contains("has begun a restore"))));
+        await Eventually.HoldsAsync(() =>
+            Task.FromResult(next.Log.Messages.Any(line => line.Contains("has begun a restore"))));
         killed.Interrupt();
         Ends(130, await killed.EndAsync());
         Assert.False(next.Started.IsCompleted);
@@ -132,33 +131,20 @@ public sealed class BackupTests : IAsyncLifetime
     /// <summary>Starts a silo on an empty folder.</summary>
     private Application Build(string cluster = "shop", int? valueBytesMax = null)
     {
-        var (node, log) = ($"http://127.0.0.1:{FreePorts.Next()}", new Lines());
+        var (node, log) = ($"http://127.0.0.1:{FreePorts.Next()}", new RecordingLogger());
         var builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Logging.AddProvider(log);
+        builder.Logging.AddProvider(log).SetMinimumLevel(LogLevel.Warning);
         builder.UseOrleans(silo => silo
             .ConfigureEndpoints(IPAddress.Loopback, FreePorts.Next(), gatewayPort: 0)
             .Configure<ClusterOptions>(options => (options.ServiceId, options.ClusterId) = ("shop", cluster))
-            .AddCasPaxos(options =>
-            {
-                options.Timeout = TimeSpan.FromMinutes(1);
-                if (valueBytesMax is { } bytes)
-                {
-                    options.ValueBytesMax = bytes;
-                }
-            })
-            .UseCasPaxosCluster(options =>
-            {
-                options.Nodes.Add(options.Node = node);
-                options.DataDirectory = _folder.PathOf($"{Guid.NewGuid()}");
-                options.ClusterSecrets.Add(Secret);
-                options.AllowAnyFileSystem = true;
-            }));
+            .AddCasPaxos((CasPaxosOptions options) => options.ValueBytesMax = valueBytesMax ?? options.ValueBytesMax)
+            .UseTestNode(node, _folder.PathOf($"{Guid.NewGuid()}")));
         var host = builder.Build();
-        _applications.Add(new(host, node, log.All, host.StartAsync()));
+        _applications.Add(new(host, node, log, host.StartAsync()));
         return _applications[^1];
     }
 
-    private sealed record Application(IHost Host, string Node, ConcurrentQueue<string> Log, Task Started)
+    private sealed record Application(IHost Host, string Node, RecordingLogger Log, Task Started)
     {
         public IRegisterClient Registers => Get<IRegisterClient>();
 
@@ -166,25 +152,5 @@ public sealed class BackupTests : IAsyncLifetime
             where T : notnull => Host.Services.GetRequiredService<T>();
 
         public ITextNoteGrain Note(string key) => Get<IGrainFactory>().GetGrain<ITextNoteGrain>(key);
-    }
-
-    private sealed class Lines : ILoggerProvider, ILogger
-    {
-        public ConcurrentQueue<string> All { get; } = [];
-
-        public ILogger CreateLogger(string categoryName) => this;
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
-
-        public void Log<TState>(
-            LogLevel level, EventId id, TState state, Exception? failure, Func<TState, Exception?, string> format) =>
-            All.Enqueue(format(state, failure));
-
-        public void Dispose()
-        {
-        }
     }
 }

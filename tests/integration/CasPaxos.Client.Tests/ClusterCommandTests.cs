@@ -8,14 +8,13 @@ using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using static CasPaxos.Client.Tests.TestNode;
 
 namespace CasPaxos.Client.Tests;
 
 /// <summary><c>caspaxos cluster</c> on nodes in this process, while a silo uses the registers.</summary>
 public sealed class ClusterCommandTests : IAsyncLifetime
 {
-    private const string Secret = "cluster-0123456789abcdef0123456789";
-
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("caspaxos-cluster-");
     private readonly string[] _nodes = [.. Enumerable.Range(0, 4).Select(_ => $"http://127.0.0.1:{FreePorts.Next()}")];
     private readonly List<IHost> _hosts = [];
@@ -220,7 +219,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     [Fact]
     public async Task A_change_that_was_only_begun_is_watched_until_it_ends_and_is_then_in_the_history()
     {
-        var begun = await RunAsync("quorums", "--detach", "--reason", "ticket 7", "--json");
+        var begun = await RunAsync("quorums", "--detach", "--ignore-silos", "--reason", "ticket 7", "--json");
         var watching = RunAsync("watch");
         await RunAsync("resume");
 
@@ -234,8 +233,8 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     {
         const string Reason = "the team asked for a slot";
         var secret = Path.Combine(_folder.FullName, "secret");
-        await File.WriteAllTextAsync(secret, Secret);
-        await RunAsync("quorums", "--reason", Reason);
+        await File.WriteAllTextAsync(secret, ClusterSecret);
+        await RunAsync("quorums", "--ignore-silos", "--reason", Reason);
 
         var shown = await CliProcess.OnTerminalAsync(
             "cluster", "history", "--direct", _nodes[0], "--secret-file", secret);
@@ -272,31 +271,18 @@ public sealed class ClusterCommandTests : IAsyncLifetime
 
     private IHost NewHost(int node)
     {
+        var folder = Path.Combine(_folder.FullName, $"{node}");
         var builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings());
         builder.Logging.ClearProviders();
         builder.UseOrleans(silo => silo
             .ConfigureEndpoints(IPAddress.Loopback, FreePorts.Next(), FreePorts.Next())
-            .Configure<CasPaxosOptions>(options => options.Timeout = TimeSpan.FromMinutes(1)) // For a busy machine.
-            .UseCasPaxosCluster(options =>
-            {
-                options.Nodes.Add(_nodes[0]);
-                if (node > 0)
-                {
-                    options.Nodes.Add(_nodes[node]);
-                }
-
-                options.Node = _nodes[node];
-                options.DataDirectory = Path.Combine(_folder.FullName, $"{node}");
-                options.ClusterSecrets.Add(Secret);
-                options.AllowAnyFileSystem = options.AllowSharedServer = true;
-            }));
+            .UseTestNode(_nodes[node], folder, node > 0 ? [_nodes[0], _nodes[node]] : []));
         _hosts.Add(builder.Build());
         return _hosts[^1];
     }
 
     private Task<CliResult> RunAsync(params string[] arguments) => RunAnyAsync(["cluster", .. arguments]);
 
-    private Task<CliResult> RunAnyAsync(params string[] arguments) => Cli.RunAsync(
-        [.. arguments, "--direct", _nodes[0], "--allow-shared-server"],
-        variables: new Dictionary<string, string> { ["CASPAXOS_SECRET"] = Secret });
+    private Task<CliResult> RunAnyAsync(params string[] arguments) =>
+        TestNode.RunAsync(ClusterSecret, [.. arguments, "--direct", _nodes[0], "--allow-shared-server"]);
 }

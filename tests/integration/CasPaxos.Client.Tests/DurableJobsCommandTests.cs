@@ -12,7 +12,8 @@ public sealed class DurableJobsCommandTests(PostgresFixture postgres)
     {
         Skip.For(PostgresBinaries.SkipReason);
         var cluster = postgres.Cluster.Cluster;
-        await using var logs = new LogClient(new RegisterClient(cluster.Configuration, cluster.Acceptors));
+        await using var logs = new LogClient(
+            new RegisterClient(cluster.Configuration, cluster.Acceptors, options: PatientOptions.Client));
         const string Owner = "DurableJobsOwner=x";
         Log[] made =
         [

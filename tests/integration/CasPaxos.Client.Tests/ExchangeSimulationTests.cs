@@ -85,6 +85,7 @@ public sealed class ExchangeSimulationTests(ITestOutputHelper output)
     [Theory]
     [MemberData(nameof(Mutants))]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public void A_mutant_is_caught(string name)
     {
         var (expected, mutant) = All.Single(one => one.Mutant.Name == name);

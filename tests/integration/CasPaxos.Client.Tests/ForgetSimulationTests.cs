@@ -97,6 +97,7 @@ public sealed class ForgetSimulationTests(ITestOutputHelper output)
     [Theory]
     [MemberData(nameof(Mutants))]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public void A_mutant_is_caught(string name)
     {
         var mutant = ForgetMutants.All.Single(one => one.Name == name);

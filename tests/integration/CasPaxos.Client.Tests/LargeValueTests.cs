@@ -5,6 +5,7 @@ using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Storage;
+using static CasPaxos.Client.Tests.TestNode;
 
 namespace CasPaxos.Client.Tests;
 
@@ -12,8 +13,6 @@ namespace CasPaxos.Client.Tests;
 [Trait("Category", "Slow")]
 public sealed class LargeValueTests : IAsyncLifetime
 {
-    private const string ClusterSecret = "cluster-0123456789abcdef0123456789";
-    private const string ClientSecret = "client-0123456789abcdef0123456789";
     private const string State = "grains/default/note/large/state";
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("caspaxos-large-");
@@ -70,9 +69,6 @@ public sealed class LargeValueTests : IAsyncLifetime
         Assert.True(new FileInfo(file).Length > (_piece.Length + _text.Length) * 4L / 3, salvaged.ToString());
     }
 
-    private static Task<CliResult> RunAsync(string secret, params string[] arguments) =>
-        Cli.RunAsync(arguments, variables: new Dictionary<string, string> { ["CASPAXOS_SECRET"] = secret });
-
     private Task<CliResult> DirectAsync(params string[] arguments) =>
         RunAsync(ClusterSecret, [.. arguments, "--direct", _nodes[0], "--allow-shared-server"]);
 
@@ -85,16 +81,9 @@ public sealed class LargeValueTests : IAsyncLifetime
             {
                 (options.ValueBytesMax, options.ClientsMayUseReservedKeys) = (32 << 20, true);
                 options.Compress = false; // The test looks for the text in the stored value.
-                options.Timeout = options.AcceptorTimeout = TimeSpan.FromMinutes(1);
+                options.AcceptorTimeout = TimeSpan.FromMinutes(1);
             })
-            .UseCasPaxosCluster(options =>
-            {
-                Array.ForEach(_nodes[..(node + 1)], options.Nodes.Add);
-                (options.Node, options.DataDirectory) = (_nodes[node], Path.Combine(_folder.FullName, $"{node}"));
-                options.ClusterSecrets.Add(ClusterSecret);
-                options.ClientSecrets.Add(ClientSecret);
-                options.AllowAnyFileSystem = options.AllowSharedServer = true;
-            }));
+            .UseTestNode(_nodes[node], Path.Combine(_folder.FullName, $"{node}"), _nodes[..(node + 1)]));
         _hosts.Add(builder.Build());
         return _hosts[^1];
     }

@@ -114,7 +114,7 @@ public sealed class LogCommandTests(PostgresFixture postgres)
     }
 
     private static LogClient LogsOf(PostgresTestCluster postgres) =>
-        new(new RegisterClient(postgres.Cluster.Configuration, postgres.Cluster.Acceptors));
+        new(new RegisterClient(postgres.Cluster.Configuration, postgres.Cluster.Acceptors, null, PatientOptions.Client));
 
     private static async Task<LogState> AppendAsync(Log log, int first, int next)
     {

@@ -4,15 +4,13 @@ using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using static CasPaxos.Client.Tests.TestNode;
 
 namespace CasPaxos.Client.Tests;
 
 /// <summary>The commands on a cluster that stores its own state: one silo with one slot, in this process.</summary>
 public sealed class NodeTests : IAsyncLifetime
 {
-    private const string ClusterSecret = "cluster-0123456789abcdef0123456789";
-    private const string ClientSecret = "client-0123456789abcdef0123456789";
-
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("caspaxos-node-");
     private readonly string _node = $"http://127.0.0.1:{FreePorts.Next()}";
     private IHost _host = null!;
@@ -114,21 +112,10 @@ public sealed class NodeTests : IAsyncLifetime
         builder.Logging.ClearProviders();
         builder.UseOrleans(silo => silo
             .ConfigureEndpoints(IPAddress.Loopback, FreePorts.Next(), FreePorts.Next())
-            .UseCasPaxosCluster(options =>
-            {
-                Array.ForEach(slots, options.Nodes.Add);
-                options.Node = slots[0];
-                options.DataDirectory = Path.Combine(_folder.FullName, data);
-                options.ClusterSecrets.Add(ClusterSecret);
-                options.ClientSecrets.Add(ClientSecret);
-                options.AllowAnyFileSystem = options.AllowSharedServer = true;
-            }));
+            .UseTestNode(slots[0], Path.Combine(_folder.FullName, data), slots));
         var host = builder.Build();
         await host.Services.InitializeCasPaxosAsync();
         await host.StartAsync();
         return host;
     }
-
-    private static Task<CliResult> RunAsync(string secret, params string[] arguments) =>
-        Cli.RunAsync(arguments, variables: new Dictionary<string, string> { ["CASPAXOS_SECRET"] = secret });
 }

@@ -4,13 +4,13 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using static CasPaxos.Client.Tests.TestNode;
 
 namespace CasPaxos.Client.Tests;
 
 /// <summary>An init that names fewer nodes than their settings list needs the consent of the operator.</summary>
 public sealed class PartialInitTests : IDisposable
 {
-    private const string Secret = "cluster-0123456789abcdef0123456789";
     private const string OneCopy = "only one copy";
 
     private readonly TestScope _scope = new();
@@ -84,9 +84,8 @@ public sealed class PartialInitTests : IDisposable
         Assert.DoesNotContain(_log.Messages, static message => message.Contains(OneCopy));
     }
 
-    private static Task<CliResult> TryAsync(string node, params string[] arguments) => Cli.RunAsync(
-        [.. arguments, "--direct", node, "--allow-shared-server"],
-        variables: new Dictionary<string, string> { ["CASPAXOS_SECRET"] = Secret });
+    private static Task<CliResult> TryAsync(string node, params string[] arguments) =>
+        TestNode.RunAsync(ClusterSecret, [.. arguments, "--direct", node, "--allow-shared-server"]);
 
     private static async Task<CliResult> RunAsync(string node, params string[] arguments)
     {
@@ -110,13 +109,7 @@ public sealed class PartialInitTests : IDisposable
         builder.Services.AddHealthChecks().AddCasPaxos();
         builder.UseOrleans(silo => silo
             .ConfigureEndpoints(IPAddress.Loopback, _scope.NextPort(), gatewayPort: 0)
-            .UseCasPaxosCluster(options =>
-            {
-                Array.ForEach(nodes, options.Nodes.Add);
-                (options.Node, options.DataDirectory) = (node, _scope.PathOf($"{Array.IndexOf(nodes, node)}"));
-                options.ClusterSecrets.Add(Secret);
-                options.AllowAnyFileSystem = options.AllowSharedServer = true;
-            }));
+            .UseTestNode(node, _scope.PathOf($"{Array.IndexOf(nodes, node)}"), nodes));
         _hosts.Add(_scope.AddSilo(builder.Build()));
         return _hosts[^1];
     }

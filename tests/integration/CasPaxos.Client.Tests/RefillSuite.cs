@@ -27,7 +27,7 @@ public abstract class RefillSuite(DatabaseProduct product)
         {
             await cluster.WriteAsync($"before {slot}");
             await cluster[slot].PromoteAsync();
-            await cluster.SucceedAsync("cluster", "refill", "--slot", $"{slot}");
+            await cluster.ChangeAsync("refill", "--slot", $"{slot}");
         }
 
         await cluster[0].Server.KillAsync();

@@ -16,7 +16,7 @@ public abstract class ReplacedDatabaseSuite(DatabaseProduct product)
         foreach (var slot in (int[])[1, 2])
         {
             await cluster[slot + 2].SetPasswordAsync(Login, $"secret{slot}");
-            await cluster.SucceedAsync("cluster", "replace", "--slot", $"{slot}", "--with", cluster.OwnerOf(slot + 2));
+            await cluster.ChangeAsync("replace", "--slot", $"{slot}", "--with", cluster.OwnerOf(slot + 2));
             cluster.Direct[slot] = slot + 2;
         }
 

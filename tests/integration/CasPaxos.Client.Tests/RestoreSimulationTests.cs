@@ -49,6 +49,7 @@ public sealed class RestoreSimulationTests
     [Theory]
     [MemberData(nameof(Mutants))]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public void A_mutant_is_caught(string name)
     {
         var broken = MutantCompiler.Build(All.Single(one => one.Name == name), typeof(QueueRestoreRun));

@@ -4,15 +4,13 @@ using CasPaxos.Orleans;
 using CasPaxos.Testing;
 using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
+using static CasPaxos.Client.Tests.TestNode;
 
 namespace CasPaxos.Client.Tests;
 
 /// <summary>The commands wait for a starved node as long as the timeout allows, but not for what is dead.</summary>
 public sealed class SlowNodeTests : IAsyncLifetime
 {
-    private const string ClusterSecret = "cluster-0123456789abcdef0123456789";
-    private const string ClientSecret = "client-0123456789abcdef0123456789";
-
     /// <summary>Longer than a test waits for a command.</summary>
     private const string Longest = "--timeout=600";
 
@@ -33,13 +31,7 @@ public sealed class SlowNodeTests : IAsyncLifetime
                     await Task.Delay(_gatewayDelay); // Orleans' clients cannot use a gateway behind a proxy.
                     await next(connection);
                 })))
-            .UseCasPaxosCluster(options =>
-            {
-                options.Nodes.Add(options.Node = Http(_node));
-                options.ClusterSecrets.Add(ClusterSecret);
-                options.ClientSecrets.Add(ClientSecret);
-                (options.DataDirectory, options.AllowAnyFileSystem) = (_folder.FullName, true);
-            }));
+            .UseTestNode(Http(_node), _folder.FullName));
         _host = builder.Build();
         await _host.Services.InitializeCasPaxosAsync();
         await _host.StartAsync();
@@ -107,7 +99,4 @@ public sealed class SlowNodeTests : IAsyncLifetime
     }
 
     private static string Http(int port) => $"http://127.0.0.1:{port}";
-
-    private static Task<CliResult> RunAsync(string secret, params string[] arguments) =>
-        Cli.RunAsync(arguments, variables: new Dictionary<string, string> { ["CASPAXOS_SECRET"] = secret });
 }

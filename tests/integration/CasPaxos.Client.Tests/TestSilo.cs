@@ -33,6 +33,7 @@ internal sealed class TestSilo : IAsyncDisposable
             silo.AddCasPaxos(options =>
             {
                 options.Slot = 0;
+                options.Timeout = TimeSpan.FromMinutes(1); // For a busy machine.
                 foreach (var connectionString in connectionStrings)
                 {
                     options.Slots.Add(new CasPaxosSlotOptions { ConnectionString = connectionString });

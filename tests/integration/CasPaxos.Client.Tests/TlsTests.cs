@@ -1,5 +1,3 @@
-using System.Net;
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using CasPaxos.Testing;
 using Orleans.Connections.Security;
@@ -21,11 +19,10 @@ public sealed class TlsTests(PostgresFixture postgres)
         try
         {
             var (authority, ours) = (Path.Combine(folder, "ca.pem"), Path.Combine(folder, "client.pfx"));
-            using var root = NewAuthority();
-            using var server = NewCertificate(root, "silo.test");
-            using var client = NewCertificate(root, "client.test");
-            await File.WriteAllTextAsync(authority, root.ExportCertificatePem());
-            await File.WriteAllBytesAsync(ours, client.Export(X509ContentType.Pfx, Password));
+            var root = TestCertificate.Root();
+            using var server = X509CertificateLoader.LoadPkcs12(root.Issue().Pfx(Password), Password);
+            await File.WriteAllTextAsync(authority, root.Pem);
+            await File.WriteAllBytesAsync(ours, root.Issue("client.test").Pfx(Password));
             await using var silo = await TestSilo.StartAsync(
                 postgres.Cluster.ConnectionStrings, builder => Secure(builder, server));
             string[] tls = ["--tls-certificate", ours, "--tls-password", Password, "--tls-ca", authority];
@@ -60,26 +57,4 @@ public sealed class TlsTests(PostgresFixture postgres)
             options.RemoteCertificateValidation = static (remote, _, _) => remote is not null;
             options.OnAuthenticateAsClient = static (_, authentication) => authentication.TargetHost = "silo.test";
         });
-
-    private static X509Certificate2 NewAuthority()
-    {
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest("CN=test authority", key, HashAlgorithmName.SHA256);
-        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
-        return request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
-    }
-
-    private static X509Certificate2 NewCertificate(X509Certificate2 authority, string name)
-    {
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256);
-        var names = new SubjectAlternativeNameBuilder();
-        names.AddDnsName(name);
-        names.AddIpAddress(IPAddress.Loopback);
-        request.CertificateExtensions.Add(names.Build());
-        using var signed = request.Create(
-            authority, DateTimeOffset.UtcNow.AddHours(-1), DateTimeOffset.UtcNow.AddHours(1), [1, (byte)name.Length]);
-        using var withKey = signed.CopyWithPrivateKey(key);
-        return X509CertificateLoader.LoadPkcs12(withKey.Export(X509ContentType.Pfx), null);
-    }
 }

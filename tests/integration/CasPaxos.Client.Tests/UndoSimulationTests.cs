@@ -29,6 +29,7 @@ public sealed class UndoSimulationTests(ITestOutputHelper output)
     [Theory]
     [MemberData(nameof(Mutants))]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public void A_mutant_is_caught(string name)
     {
         var mutant = UndoMutants.All.Single(one => one.Name == name);

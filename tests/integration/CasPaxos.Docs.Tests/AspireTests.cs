@@ -50,6 +50,7 @@ public sealed class AspireTests : IDisposable
 
     [Fact]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public async Task An_AppHost_initialises_three_nodes_once_and_keeps_their_state()
     {
         await BuildAsync();
@@ -73,6 +74,7 @@ public sealed class AspireTests : IDisposable
 
     [Fact]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public async Task An_AppHost_runs_three_silos_and_a_client_on_databases_and_keeps_their_state()
     {
         Skip.For(ReplicaServer.SkipReason);

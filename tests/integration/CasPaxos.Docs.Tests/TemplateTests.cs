@@ -56,6 +56,7 @@ public sealed class TemplateTests
 
     [Fact]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public async Task The_application_keeps_its_data_passes_its_test_and_runs_on_Windows_and_in_production()
     {
         await using var shell = await NewUser.OpenShellAsync();

@@ -43,6 +43,7 @@ public sealed class PageSimulationTests
     [Theory]
     [MemberData(nameof(Mutants))]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public async Task A_mutant_is_caught(string name) => Assert.NotNull(await SearchAsync(
         MutantCompiler.Build(All.Single(one => one.Name == name), typeof(PageRun))
             .GetMethod(nameof(PageRun.RunAsync))!.CreateDelegate<Func<int, Task<string?>>>()));

@@ -5,8 +5,7 @@ namespace CasPaxos.Testing;
 
 /// <summary>
 /// A real PostgreSQL server in a temporary folder, on a free port of the loopback interface. A test can stop, kill and
-/// pause it, and fill its disk. It writes durably. The server and its folder are removed at the latest when the process
-/// ends.
+/// pause it. It writes durably. The server and its folder are removed at the latest when the process ends.
 /// </summary>
 public sealed class PostgresServer : ITestServer, IAsyncDisposable, ILeftover
 {
@@ -37,11 +36,10 @@ public sealed class PostgresServer : ITestServer, IAsyncDisposable, ILeftover
     public bool IsRunning => _postmaster is not null;
 
     /// <summary>Creates a server and starts it.</summary>
-    /// <exception cref="NotSupportedException">A size limit needs a file system that cannot be mounted.</exception>
     public static async Task<PostgresServer> StartAsync(PostgresServerOptions? options = null)
     {
         options ??= new PostgresServerOptions();
-        var server = new PostgresServer(await ServerFolder.CreateAsync(options.SizeLimit, options.InMemory), options);
+        var server = new PostgresServer(await ServerFolder.CreateAsync(sizeLimit: null, options.InMemory), options);
         try
         {
             await server.CreateDataAsync();
@@ -185,16 +183,6 @@ public sealed class PostgresServer : ITestServer, IAsyncDisposable, ILeftover
         return own;
     }
 
-    /// <summary>Fills the disk of the server. Needs <see cref="PostgresServerOptions.SizeLimit"/>.</summary>
-    public Task FillDiskAsync() => _folder.FillAsync();
-
-    /// <summary>Undoes <see cref="FillDiskAsync"/>.</summary>
-    public Task FreeDiskAsync()
-    {
-        _folder.Free();
-        return Task.CompletedTask;
-    }
-
     /// <summary>Returns the log of the server.</summary>
     public string ReadLog() => File.Exists(_folder.Log) ? File.ReadAllText(_folder.Log) : "";
 
@@ -266,7 +254,7 @@ public sealed class PostgresServer : ITestServer, IAsyncDisposable, ILeftover
             ["shared_buffers"] = "64MB",
             ["max_connections"] = "100",
             ["min_wal_size"] = "4MB",
-            ["max_wal_size"] = _options.SizeLimit is null ? "512MB" : "16MB",
+            ["max_wal_size"] = "512MB",
             ["fsync"] = "on",
             ["log_line_prefix"] = "%m [%p] ",
             ["log_destination"] = "stderr",

@@ -10,12 +10,6 @@ public sealed record PostgresServerOptions
     public IReadOnlyList<string> Arguments { get; init; } = [];
 
     /// <summary>
-    /// Creates a small file system for the data, so that a test can fill it. The value is its size in bytes. This needs
-    /// the right to mount a file system. An empty server needs about 40 MB. Null for a normal folder.
-    /// </summary>
-    public long? SizeLimit { get; init; }
-
-    /// <summary>
     /// Puts the data into memory (/dev/shm, if it has room), where durable writes take no time. Do not use this for
     /// measurements. Default false.
     /// </summary>

@@ -70,6 +70,7 @@ public sealed class ReplicaSimulationTests
     [Theory]
     [MemberData(nameof(Mutants))]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public void A_mutant_is_caught(string name)
     {
         var broken = MutantCompiler.Build(All.Single(one => one.Name == name), typeof(ReplicaRun));

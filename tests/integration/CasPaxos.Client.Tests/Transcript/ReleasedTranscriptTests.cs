@@ -11,6 +11,7 @@ public sealed class ReleasedTranscriptTests
 {
     [Fact]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public async Task Each_difference_from_the_last_release_has_a_reason()
     {
         Skip.For(PostgresBinaries.SkipReason);

@@ -7,6 +7,7 @@ namespace CasPaxos.Docs.Tests;
 /// <summary>Silos and applications as Windows programs, under Wine.</summary>
 [Collection(CommandTests.OneAtATime)]
 [Trait("Category", "Slow")]
+[Trait("Category", "Release")]
 public sealed class WindowsClusterTests : IAsyncLifetime
 {
     private const string Count = "caspaxos sql \"select count(*) from registers where key like 'k%'\" --plain";

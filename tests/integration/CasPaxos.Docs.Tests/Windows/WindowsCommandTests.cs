@@ -5,6 +5,7 @@ namespace CasPaxos.Docs.Tests;
 /// <summary><c>caspaxos</c> as a Windows program under Wine, with one node.</summary>
 [Collection(CommandTests.OneAtATime)]
 [Trait("Category", "Slow")]
+[Trait("Category", "Release")]
 public sealed class WindowsCommandTests(WindowsNodes nodes) : IClassFixture<WindowsNodes>
 {
     /// <summary>

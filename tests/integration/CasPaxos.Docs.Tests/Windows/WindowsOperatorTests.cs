@@ -6,6 +6,7 @@ namespace CasPaxos.Docs.Tests;
 /// <summary>An operator's Windows laptop under Wine. Its <c>caspaxos</c> manages servers that run on Linux.</summary>
 [Collection(CommandTests.OneAtATime)]
 [Trait("Category", "Slow")]
+[Trait("Category", "Release")]
 public sealed class WindowsOperatorTests : IDisposable
 {
     /// <summary>"try" expects an exit code and a text of a command. "node" starts a silo on Linux.</summary>

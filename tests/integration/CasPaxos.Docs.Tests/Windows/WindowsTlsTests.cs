@@ -9,6 +9,7 @@ namespace CasPaxos.Docs.Tests;
 /// </summary>
 [Collection(CommandTests.OneAtATime)]
 [Trait("Category", "Slow")]
+[Trait("Category", "Release")]
 public sealed class WindowsTlsTests : IDisposable
 {
     private readonly TestScope _scope = new();

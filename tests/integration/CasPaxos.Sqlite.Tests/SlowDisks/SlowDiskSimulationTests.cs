@@ -122,6 +122,7 @@ public sealed class SlowDiskSimulationTests
     [Theory]
     [MemberData(nameof(Mutants))]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public void A_mutant_is_caught(string name)
     {
         var mutant = All.Single(one => one.Name == name);
