@@ -137,7 +137,7 @@ public sealed class BackupTests : IAsyncLifetime
         builder.UseOrleans(silo => silo
             .ConfigureEndpoints(IPAddress.Loopback, FreePorts.Next(), gatewayPort: 0)
             .Configure<ClusterOptions>(options => (options.ServiceId, options.ClusterId) = ("shop", cluster))
-            .AddCasPaxos((CasPaxosOptions options) => options.ValueBytesMax = valueBytesMax ?? options.ValueBytesMax)
+            .AddCasPaxos(options => options.ValueBytesMax = valueBytesMax ?? options.ValueBytesMax)
             .UseTestNode(node, _folder.PathOf($"{Guid.NewGuid()}")));
         var host = builder.Build();
         _applications.Add(new(host, node, log, host.StartAsync()));
