@@ -27,7 +27,11 @@ public abstract class RefillSuite(DatabaseProduct product)
         {
             await cluster.WriteAsync($"before {slot}");
             await cluster[slot].PromoteAsync();
-            await cluster.ChangeAsync("refill", "--slot", $"{slot}");
+
+            // Only the slow products give the silo its five seconds to object.
+            await cluster.SucceedAsync(product == DatabaseProduct.Postgres
+                ? [.. Refill, $"{slot}"]
+                : ["cluster", "refill", "--slot", $"{slot}"]);
         }
 
         await cluster[0].Server.KillAsync();

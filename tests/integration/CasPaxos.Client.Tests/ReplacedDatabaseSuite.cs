@@ -7,6 +7,18 @@ namespace CasPaxos.Client.Tests;
 public abstract class ReplacedDatabaseSuite(DatabaseProduct product)
 {
     [Fact]
+    public async Task The_new_server_gets_the_registers()
+    {
+        await using var cluster = await StartAsync(product, count: 4);
+        await cluster.SucceedAsync("put", "kept", "v");
+
+        await cluster.SucceedAsync("cluster", "replace", "--slot", "1", "--with", cluster.OwnerOf(3), "--ignore-silos");
+
+        Assert.Equal(1, await cluster[3].CountRegistersAsync(Database, "kept"));
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_silo_with_data_sources_uses_new_servers_with_the_passwords_of_the_old_ones()
     {
         await using var cluster = await StartAsync(product, count: 5);
@@ -16,7 +28,7 @@ public abstract class ReplacedDatabaseSuite(DatabaseProduct product)
         foreach (var slot in (int[])[1, 2])
         {
             await cluster[slot + 2].SetPasswordAsync(Login, $"secret{slot}");
-            await cluster.ChangeAsync("replace", "--slot", $"{slot}", "--with", cluster.OwnerOf(slot + 2));
+            await cluster.SucceedAsync("cluster", "replace", "--slot", $"{slot}", "--with", cluster.OwnerOf(slot + 2));
             cluster.Direct[slot] = slot + 2;
         }
 

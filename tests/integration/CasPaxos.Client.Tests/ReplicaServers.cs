@@ -75,10 +75,6 @@ internal sealed class ReplicaServers(DatabaseAdmin[] servers) : IAsyncDisposable
     public Task<CliResult> RunAsync(params string[] arguments) => Cli.RunAsync(
         [.. arguments, .. Direct.SelectMany(server => new[] { "--direct", OwnerOf(server) })]);
 
-    /// <summary>Changes the members. Only the slow products give the silos their five seconds to object.</summary>
-    public Task<CliResult> ChangeAsync(params string[] arguments) =>
-        SucceedAsync(["cluster", .. arguments, .. servers[0] is PostgresAdmin ? ["--ignore-silos"] : (string[])[]]);
-
     public async Task<CliResult> SucceedAsync(params string[] arguments)
     {
         var result = await RunAsync(arguments);

@@ -106,7 +106,7 @@ public sealed class AdminTests : IAsyncLifetime
         var backup = await BackUpAsync();
         var key = (await _silo.Get<IRegisterClient>().ListAsync(new ListQuery("grains/")))
             .Registers.Single().Key.Text;
-        await using var postgres = await PostgresTestCluster.StartAsync();
+        await using var postgres = await PostgresTestCluster.ShareAsync();
         await using var cluster = await PostgresCluster.OpenAsync(postgres.ConnectionStrings);
         var direct = new CasPaxosAdmin(cluster, key.Split('/')[1], new() { Timeout = TimeSpan.FromMinutes(1) });
 

@@ -19,8 +19,14 @@ public sealed class CapacityTests(ITestOutputHelper output)
 
     public static TheoryData<int, int, int> Loads => new() { { 5000, 128, 1 }, { 300, 128, 70 }, { 300, 20_000, 2 } };
 
+    [Fact]
+    public Task Small_registers_need_what_the_page_says() =>
+        A_node_needs_the_disk_and_a_client_the_memory_that_the_page_says(count: 5000, bytes: 128, changes: 1);
+
     [Theory]
-    [MemberData(nameof(Loads))]
+    [InlineData(300, 128, 70)]
+    [InlineData(300, 20_000, 2)]
+    [Trait("Category", "Slow")]
     public async Task A_node_needs_the_disk_and_a_client_the_memory_that_the_page_says(
         int count, int bytes, int changes)
     {

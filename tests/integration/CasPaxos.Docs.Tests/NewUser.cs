@@ -7,16 +7,22 @@ namespace CasPaxos.Docs.Tests;
 [UnsupportedOSPlatform("windows")]
 internal static class NewUser
 {
-    /// <summary>Packs what is built, because that command would build the checkout again.</summary>
+    /// <summary>Packs what is built, once, because that command would build the checkout again.</summary>
+    private static readonly Lazy<Task<(LocalFeed Feed, string Others)>> Packed = new(static async () =>
+    {
+        var feed = new LocalFeed();
+        await feed.PackWithToolsAsync();
+        return (feed, await feed.FindPackagesOfOthersAsync());
+    });
+
     public static async Task<PageShell> OpenShellAsync()
     {
-        using var feed = new LocalFeed();
-        await feed.PackWithToolsAsync();
-        var shell = PageShell.OfNewUser(await feed.FindPackagesOfOthersAsync());
+        var (feed, others) = await Packed.Value;
+        var shell = PageShell.OfNewUser(others);
         var folder = shell.Folder.CreateSubdirectory("caspaxos-feed").FullName;
         foreach (var package in feed.Packages)
         {
-            File.Move(package, Path.Combine(folder, Path.GetFileName(package)));
+            File.Copy(package, Path.Combine(folder, Path.GetFileName(package)));
         }
 
         return shell;

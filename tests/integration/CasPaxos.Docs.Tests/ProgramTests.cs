@@ -7,7 +7,6 @@ namespace CasPaxos.Docs.Tests;
 /// Starts every whole program of the manual and of the packages' readmes twice, on the same data. Those of the last
 /// release run too, unless today's pages have them word for word.
 /// </summary>
-[Collection(CommandTests.OneAtATime)]
 [UnsupportedOSPlatform("windows")]
 public sealed partial class ProgramTests
 {

@@ -44,6 +44,7 @@ public sealed class TemplateTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task The_application_is_precompiled_for_a_named_platform_and_otherwise_stays_portable()
     {
         await using var shell = PageShell.OfNewUser(packages: "");

@@ -26,7 +26,12 @@ public sealed class ClusterRecordTests
     public static TheoryData<string> Releases =>
         [.. Sample.ReleasesWith("application.tar.gz").Except(["ced4377", "93ccc91"])];
 
+    [Fact]
+    public Task The_records_of_the_last_release_are_read_whole() =>
+        The_records_of_backups_expiry_and_self_healing_are_read_whole(Sample.Last);
+
     [Theory]
+    [Trait("Category", "Slow")]
     [MemberData(nameof(Releases))]
     public async Task The_records_of_backups_expiry_and_self_healing_are_read_whole(string release)
     {

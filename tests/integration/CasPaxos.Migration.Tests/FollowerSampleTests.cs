@@ -13,8 +13,17 @@ public sealed class FollowerSampleTests(SampleServer samples)
 {
     public static TheoryData<string> Releases => [.. Sample.ReleasesWith("followers.sql.gz")];
 
+    [Fact]
+    public Task The_projection_of_the_last_release_goes_on() =>
+        A_silo_confirms_the_undo_notices_and_its_projection_maps_only_what_has_changed(Sample.Last);
+
+    [Fact]
+    public Task The_mirror_of_the_last_release_goes_on() =>
+        A_mirror_knows_its_rows_and_writes_only_what_has_changed(Sample.Last);
+
     /// <summary>The grain zoe was forgotten while no silo ran.</summary>
     [Theory]
+    [Trait("Category", "Slow")]
     [MemberData(nameof(Releases))]
     public async Task A_silo_confirms_the_undo_notices_and_its_projection_maps_only_what_has_changed(string release)
     {
@@ -45,6 +54,7 @@ public sealed class FollowerSampleTests(SampleServer samples)
     }
 
     [Theory]
+    [Trait("Category", "Slow")]
     [MemberData(nameof(Releases))]
     public async Task A_mirror_knows_its_rows_and_writes_only_what_has_changed(string release)
     {

@@ -20,7 +20,24 @@ public sealed class LaterReleaseTests(SampleServer samples)
 
     public static TheoryData<string> ReleasesOnMariaDb => [.. Sample.ReleasesWith("mariadb0.sql.gz")];
 
+    [Fact]
+    public Task The_databases_of_the_last_release_open() =>
+        Databases_open_and_migrate_leaves_them_alone(Sample.Last);
+
+    [Fact]
+    public Task Those_in_MariaDB_open() =>
+        Databases_in_MariaDB_open(Sample.Last);
+
+    [Fact]
+    public Task Its_slots_in_grain_storage_open() =>
+        Slots_in_grain_storage_open(Sample.Last);
+
+    [Fact]
+    public Task Its_export_is_imported() =>
+        An_export_is_imported(Sample.Last);
+
     [Theory]
+    [Trait("Category", "Slow")]
     [MemberData(nameof(Releases))]
     public async Task Databases_open_and_migrate_leaves_them_alone(string release)
     {
@@ -36,6 +53,7 @@ public sealed class LaterReleaseTests(SampleServer samples)
     }
 
     [Theory]
+    [Trait("Category", "Slow")]
     [MemberData(nameof(ReleasesOnMariaDb))]
     public async Task Databases_in_MariaDB_open(string release)
     {
@@ -59,6 +77,7 @@ public sealed class LaterReleaseTests(SampleServer samples)
     }
 
     [Theory]
+    [Trait("Category", "Slow")]
     [MemberData(nameof(Releases))]
     public async Task Slots_in_grain_storage_open(string release)
     {
@@ -94,6 +113,7 @@ public sealed class LaterReleaseTests(SampleServer samples)
     }
 
     [Theory]
+    [Trait("Category", "Slow")]
     [MemberData(nameof(Releases))]
     public async Task An_export_is_imported(string release)
     {

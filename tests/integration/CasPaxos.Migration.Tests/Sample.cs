@@ -11,6 +11,9 @@ internal sealed record Sample(PostgresServer Server, string Release, string Clus
     public const string First = "b524865";
     public const string Second = "5e1264c";
 
+    /// <summary>The default run opens the samples of this release, and of the first.</summary>
+    public const string Last = "2300610";
+
     public static readonly int[] Slots = [0, 1, 2];
 
     /// <summary>How many slots are databases. The others are in grain storage.</summary>

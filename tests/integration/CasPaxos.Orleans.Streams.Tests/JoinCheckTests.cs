@@ -14,7 +14,7 @@ public sealed class JoinCheckTests
     {
         Skip.For(PostgresBinaries.SkipReason);
         await using var scope = new TestScope();
-        var postgres = scope.AddServer(await PostgresTestCluster.StartAsync());
+        var postgres = scope.AddServer(await PostgresTestCluster.ShareAsync());
         var cluster = await scope.StartClusterAsync(
             new() { Store = new TestStore.Postgres(postgres), Configure = MakeOlder });
 

@@ -39,7 +39,7 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
     public async Task An_application_with_the_package_of_PostgreSQL_runs_a_register()
     {
         Skip.For(PostgresBinaries.SkipReason);
-        await using var postgres = await PostgresTestCluster.StartAsync();
+        await using var postgres = await PostgresTestCluster.ShareAsync();
 
         var printed = await feed.RunAsync("Postgres", [.. Patiently(postgres)]);
 
@@ -50,7 +50,7 @@ public sealed class PackageTests(PackageFeed feed) : IClassFixture<PackageFeed>
     public async Task An_application_with_the_package_of_Orleans_runs_a_register()
     {
         Skip.For(PostgresBinaries.SkipReason);
-        await using var postgres = await PostgresTestCluster.StartAsync();
+        await using var postgres = await PostgresTestCluster.ShareAsync();
 
         var printed = await feed.RunAsync(
             "Orleans", [PackageFeed.FreePort(), PackageFeed.FreePort(), .. Patiently(postgres)]);

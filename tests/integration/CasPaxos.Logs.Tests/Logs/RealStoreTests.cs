@@ -67,7 +67,7 @@ public sealed class RealStoreTests
     {
         const int Segments = 10_000;
         Skip.For(PostgresBinaries.SkipReason);
-        await using var postgres = await PostgresTestCluster.StartAsync(slots: 1, server: new() { InMemory = true });
+        await using var postgres = await PostgresTestCluster.ShareAsync(slots: 1);
         var registers = RegistersOf(postgres);
         await using var logs = new LogClient(registers, SmallSegments);
         var writer = await logs.GetLog("log").TakeOverAsync();
