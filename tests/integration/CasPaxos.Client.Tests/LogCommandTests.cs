@@ -113,8 +113,8 @@ public sealed class LogCommandTests(PostgresFixture postgres)
         Assert.Contains(words, result.Errors);
     }
 
-    private static LogClient LogsOf(PostgresTestCluster postgres) =>
-        new(new RegisterClient(postgres.Cluster.Configuration, postgres.Cluster.Acceptors, null, PatientOptions.Client));
+    private static LogClient LogsOf(PostgresTestCluster postgres) => new(
+        new RegisterClient(postgres.Cluster.Configuration, postgres.Cluster.Acceptors, null, PatientOptions.Client));
 
     private static async Task<LogState> AppendAsync(Log log, int first, int next)
     {

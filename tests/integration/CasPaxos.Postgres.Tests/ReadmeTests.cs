@@ -1,4 +1,3 @@
-using CasPaxos.Postgres;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 

@@ -1,5 +1,4 @@
 using CasPaxos.Checker;
-using CasPaxos.Postgres;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using CasPaxos.Testing.Load;
@@ -27,12 +26,13 @@ internal sealed class TestClients : IAsyncDisposable
     public static async Task<TestClients> OpenAsync(
         PostgresTestCluster cluster, int count, RegisterClientOptions? options = null, RecordedHistory? history = null)
     {
+        options ??= PatientOptions.Client;
         var clients = new TestClients(history ?? new RecordedHistory());
         for (var i = 0; i < count; i++)
         {
             var opened = await PostgresCluster.OpenAsync(cluster.ConnectionStrings, PatientOptions.Acceptors);
             clients._opened.Add(opened);
-            var client = new RegisterClient(opened.Configuration, opened.Acceptors, null, options ?? PatientOptions.Client);
+            var client = new RegisterClient(opened.Configuration, opened.Acceptors, catalog: null, options);
             clients.Clients.Add(client);
             clients.Recorded.Add(clients.History.Of(client, $"client {i}"));
         }
