@@ -3,8 +3,8 @@ using System.Text;
 namespace CasPaxos.Client.Tests;
 
 /// <summary>
-/// Runs <c>caspaxos</c> in this process. Signals, terminals, standard input, child processes and variables other than
-/// those of the connection, such as TZ and the keys of backups, need a <see cref="CliProcess"/>.
+/// Runs <c>caspaxos</c> in this process. Signals, terminals, standard input, child processes, the logs of --verbose
+/// and variables other than those of the connection, such as TZ, need a <see cref="CliProcess"/>.
 /// </summary>
 internal sealed class Cli(string[] arguments, IReadOnlyDictionary<string, string>? variables) : Invocation(arguments)
 {

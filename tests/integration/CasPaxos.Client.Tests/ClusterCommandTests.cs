@@ -90,8 +90,8 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     public async Task A_node_that_lost_its_file_joins_again_under_its_old_address()
     {
         var starting = Enumerable.Range(1, 2).Select(node => NewHost(node).StartAsync()).ToList();
-        await RunAsync("add", "--with", _nodes[1]);
-        await RunAsync("add", "--with", _nodes[2]);
+        await RunAsync("add", "--with", _nodes[1], "--ignore-silos");
+        await RunAsync("add", "--with", _nodes[2], "--ignore-silos");
         await Task.WhenAll(starting);
         var registers = _hosts[0].Services.GetRequiredService<IRegisterClient>();
         Assert.IsType<Outcome.Applied>(await registers.PutAsync(new RegisterKey("kept"), "v"u8.ToArray()));
@@ -122,8 +122,8 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     public async Task A_node_that_has_joined_stays_whole_after_it_gets_another_address()
     {
         var starting = Enumerable.Range(1, 2).Select(node => NewHost(node).StartAsync()).ToList();
-        await RunAsync("add", "--with", _nodes[1]);
-        await RunAsync("add", "--with", _nodes[2]);
+        await RunAsync("add", "--with", _nodes[1], "--ignore-silos");
+        await RunAsync("add", "--with", _nodes[2], "--ignore-silos");
         await Task.WhenAll(starting);
         var client = (GrainRegisterClient)_hosts[0].Services.GetRequiredService<IGrainFactory>().GetRegisterClient();
 
@@ -143,8 +143,8 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     public async Task A_damaged_row_stops_the_replacement_of_a_lost_node_until_the_operator_accepts_the_loss()
     {
         var starting = Enumerable.Range(1, 3).Select(node => NewHost(node).StartAsync()).ToList();
-        await RunAsync("add", "--with", _nodes[1]);
-        await RunAsync("add", "--with", _nodes[2]);
+        await RunAsync("add", "--with", _nodes[1], "--ignore-silos");
+        await RunAsync("add", "--with", _nodes[2], "--ignore-silos");
         await Task.WhenAll(starting[..2]);
         var file = new SqliteAcceptorOptions { Path = Path.Combine(_folder.FullName, "1", "registers.db") };
         await SharedStore.UseAsync(file, store => store.WriteAsync(session =>

@@ -160,7 +160,7 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
 
         Assert.Equal(0, all.ExitCode);
         Assert.Equal(
-            ["list/a", @"list/b\tc", "list/d", "list/é"],
+            ["list/a", @"$'list/b\tc'", "list/d", "list/é"],
             all.Text.TrimEnd('\n').Split('\n').Select(line => line.Split('\t')[0]));
         Assert.All(all.Text.TrimEnd('\n').Split('\n'), line => Assert.True(ETag.TryParse(line.Split('\t')[1], out _)));
         Assert.Equal(("2", "list/b\tc"), (two.Field("count"), two.Field("next")));

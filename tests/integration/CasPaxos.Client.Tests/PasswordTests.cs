@@ -54,7 +54,7 @@ public sealed class PasswordTests : IDisposable
         var init = await Cli.RunAsync(["init", "--direct", uri, "--timeout", "60"]);
         var put = await Cli.RunAsync(["put", "k", "v", "--direct", uri, "--timeout", "60"]);
         var salvage = await Cli.RunAsync(["salvage", _scope.PathOf("saved"), "--from", uri, "--timeout", "60"]);
-        var refused = await Cli.RunAsync(["get", "k", "--direct", wrong, "--timeout", "60", "--verbose"]);
+        var refused = await CliProcess.RunAsync(["get", "k", "--direct", wrong, "--timeout", "60", "--verbose"]);
 
         Assert.True(init.ExitCode == 0 && put.ExitCode == 0, $"{init} {put}");
         Assert.True(File.Exists(_scope.PathOf("saved")), $"{salvage}");

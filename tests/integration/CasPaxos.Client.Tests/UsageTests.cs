@@ -135,7 +135,8 @@ public sealed class UsageTests
     [InlineData("get", "k", "--clustering-connection", "Host=127.0.0.1;Port=1;Username=u;Password=geheim", "--json")]
     public async Task Passwords_are_never_printed(params string[] arguments)
     {
-        var result = await Cli.RunAsync(
+        // The logs of --verbose go to the console of the process.
+        var result = await CliProcess.RunAsync(
             arguments, variables: new Dictionary<string, string> { ["CASPAXOS_TIMEOUT"] = "2" });
 
         Assert.True(result.ExitCode is 1 or 6, result.ToString());
