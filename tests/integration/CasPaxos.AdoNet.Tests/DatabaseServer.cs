@@ -14,7 +14,11 @@ public abstract class DatabaseServer : IAsyncLifetime
 
     public abstract ValueTask InitializeAsync();
 
-    public virtual ValueTask DisposeAsync() => Scope.DisposeAsync();
+    public virtual ValueTask DisposeAsync()
+    {
+        GC.SuppressFinalize(this);
+        return Scope.DisposeAsync();
+    }
 
     public static string NameOf(string connectionString) => OldestDrivers.Use(
         connectionString, static text => (string)new DbConnectionStringBuilder { ConnectionString = text }["Database"]);

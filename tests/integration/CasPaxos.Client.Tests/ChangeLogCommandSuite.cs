@@ -21,7 +21,11 @@ public abstract class ChangeLogCommandSuite(DatabaseProduct product) : IAsyncLif
 
     public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public ValueTask DisposeAsync() => _scope.DisposeAsync();
+    public ValueTask DisposeAsync()
+    {
+        GC.SuppressFinalize(this);
+        return _scope.DisposeAsync();
+    }
 
     [Fact]
     public async Task The_command_shows_and_switches_the_logs_and_names_what_it_cannot_do()

@@ -6,7 +6,9 @@ namespace CasPaxos.Client.Tests;
 /// Runs <c>caspaxos</c> in this process. Signals, terminals, standard input, child processes, the logs of --verbose
 /// and variables other than those of the connection, such as TZ, need a <see cref="CliProcess"/>.
 /// </summary>
+#pragma warning disable CA1001 // Its streams hold only memory.
 internal sealed class Cli(string[] arguments, IReadOnlyDictionary<string, string>? variables) : Invocation(arguments)
+#pragma warning restore CA1001
 {
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false);
 

@@ -1,4 +1,3 @@
-using CasPaxos.Acceptors;
 using CasPaxos.Registers.Acceptors;
 using static CasPaxos.Testing.Acceptors.AcceptorCalls;
 

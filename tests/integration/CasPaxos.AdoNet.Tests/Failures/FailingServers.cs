@@ -30,7 +30,11 @@ public abstract class FailingServers(DatabaseProduct product) : IAsyncLifetime
 
     public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public ValueTask DisposeAsync() => Scope.DisposeAsync();
+    public ValueTask DisposeAsync()
+    {
+        GC.SuppressFinalize(this);
+        return Scope.DisposeAsync();
+    }
 }
 
 public sealed class PostgresServers() : FailingServers(DatabaseProduct.Postgres);

@@ -50,7 +50,11 @@ public abstract class FailureSuite(FailingServers servers) : IAsyncLifetime
 
     public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public ValueTask DisposeAsync() => Scope.DisposeAsync();
+    public ValueTask DisposeAsync()
+    {
+        GC.SuppressFinalize(this);
+        return Scope.DisposeAsync();
+    }
 
     protected static string NewName() => $"t{Guid.NewGuid():n}"[..20];
 
