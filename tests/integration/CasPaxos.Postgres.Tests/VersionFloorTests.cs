@@ -11,6 +11,18 @@ namespace CasPaxos.Postgres.Tests;
 [Trait("Category", "Slow")]
 public sealed class VersionFloorTests(SharedServer shared)
 {
+    [Fact]
+    public async Task Erasing_a_row_that_holds_only_a_promise_never_raises_the_version_floor()
+    {
+        await using var acceptor = await shared.NewAcceptorAsync();
+        await acceptor.PrepareAsync("a", B(5));
+
+        var reply = await acceptor.EraseAsync("a", Ballot.Zero, version: 8);
+
+        AssertEqual(new AcceptorReply.Erased(), reply);
+        Assert.Equal((1L, B(5), 0L), await acceptor.MarksAsync());
+    }
+
     [Theory]
     [InlineData(-1)]
     [InlineData(RegisterRecord.VersionMax)]
