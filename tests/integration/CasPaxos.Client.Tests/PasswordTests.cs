@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Net;
 using CasPaxos.Testing;
 using Microsoft.Extensions.Configuration;
@@ -141,7 +140,7 @@ public sealed class PasswordTests : IDisposable
     /// <summary>Returns the exception and the whole log.</summary>
     private static async Task<string> FailToStartAsync(HostApplicationBuilder builder, Action configure)
     {
-        using var log = new WholeLog();
+        using var log = new RecordingLogger();
         builder.Logging.SetMinimumLevel(LogLevel.Trace).AddProvider(log);
         var failure = await Assert.ThrowsAnyAsync<Exception>(async () =>
         {
@@ -154,28 +153,4 @@ public sealed class PasswordTests : IDisposable
 
     private void UseSilo(HostApplicationBuilder builder, Action<ISiloBuilder> configure) => builder.UseOrleans(
         silo => configure(silo.ConfigureEndpoints(IPAddress.Loopback, _scope.NextPort(), gatewayPort: 0)));
-
-    private sealed class WholeLog : ILoggerProvider, ILogger
-    {
-        public ConcurrentQueue<string> Lines { get; } = [];
-
-        public ILogger CreateLogger(string categoryName) => this;
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => true;
-
-        public void Log<TState>(
-            LogLevel logLevel,
-            EventId eventId,
-            TState state,
-            Exception? exception,
-            Func<TState, Exception?, string> formatter) => Lines.Enqueue($"{formatter(state, exception)} {exception}");
-
-        public void Dispose()
-        {
-            // The lines stay for the test.
-        }
-    }
 }
