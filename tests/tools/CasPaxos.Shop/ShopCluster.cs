@@ -97,7 +97,7 @@ public sealed class ShopCluster(int members, int spares = 0) : IAsyncDisposable
         builder.Configuration.AddInMemoryCollection(SettingsOf(node)!);
         builder.Logging.SetMinimumLevel(LogLevel.Warning).AddProvider(Log);
         builder.Services.AddRouting().AddHealthChecks().AddCasPaxos();
-        builder.UseOrleans(silo => Build(AddProviders(silo)
+        builder.UseOrleans(silo => Build(AddProviders(silo.BeCheap())
             .ConfigureEndpoints(IPAddress.Loopback, _ports[2 * node], _ports[(2 * node) + 1])
             .Configure<ClusterOptions>(cluster => cluster.ClusterId = cluster.ServiceId = Service)
             .UseCasPaxosCluster(builder.Configuration.GetSection("CasPaxos:Cluster"))));

@@ -2,35 +2,42 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Orleans.Configuration;
 
 namespace CasPaxos.Orleans.Testing;
 
-/// <summary>One silo of a <see cref="TestCluster"/>. Dispose it to stop it before its scope ends.</summary>
-public sealed class TestSilo : IAsyncDisposable
+/// <summary>One silo of a <see cref="TestCluster"/>, and its services. Dispose it to stop it early.</summary>
+public sealed class TestSilo : IKeyedServiceProvider, IAsyncDisposable
 {
     /// <summary>Has all rights in a cluster with the console.</summary>
     public const string AdminToken = "a-token-of-an-admin-that-is-only-a-test";
 
     private readonly TestCluster _cluster;
     private readonly IHost _host;
-    private bool _hasStarted;
+    private bool _ownsCluster;
+    private Task? _started;
     private Task? _stopped;
 
-    internal TestSilo(TestCluster cluster, Action<ISiloBuilder> configure)
+    internal TestSilo(TestCluster cluster, int number, Action<ISiloBuilder> configure)
     {
         _cluster = cluster;
+        Number = number;
         _host = cluster.Spec.HasConsole ? BuildWithConsole(Configure) : new HostBuilder().UseOrleans(Configure).Build();
 
         void Configure(ISiloBuilder builder)
         {
-            cluster.Spec.Store.Attach(builder, this, cluster);
+            ApplySpec(builder, cluster.Spec);
             configure(builder);
         }
     }
 
+    public int Number { get; }
+
     public IServiceProvider Services => _host.Services;
 
     public IClusterClient Client => Get<IClusterClient>();
+
+    public SiloAddress Address => Get<ILocalSiloDetails>().SiloAddress;
 
     /// <summary>While true, its reads and writes of registers fail. Needs <see cref="TestStore.Memory"/>.</summary>
     public bool IsCutOff
@@ -41,8 +48,26 @@ public sealed class TestSilo : IAsyncDisposable
             : throw new NotSupportedException("Only a store in memory can be cut off. Pause or kill its servers.");
     }
 
+    internal bool IsRunning => _started is { IsCompletedSuccessfully: true } && _stopped is null;
+
+    /// <summary>Starts a cluster that ends when its silo is disposed.</summary>
+    public static async Task<TestSilo> StartAsync(ClusterSpec spec)
+    {
+        var silo = (await TestCluster.StartAsync(spec)).Silo;
+        silo._ownsCluster = true;
+        return silo;
+    }
+
     public T Get<T>()
         where T : notnull => Services.GetRequiredService<T>();
+
+    public object? GetService(Type serviceType) => Services.GetService(serviceType);
+
+    public object? GetKeyedService(Type serviceType, object? serviceKey) =>
+        ((IKeyedServiceProvider)Services).GetKeyedService(serviceType, serviceKey);
+
+    public object GetRequiredKeyedService(Type serviceType, object? serviceKey) =>
+        Services.GetRequiredKeyedService(serviceType, serviceKey);
 
     /// <summary>Returns a client of the console. Needs <see cref="ClusterSpec.HasConsole"/>.</summary>
     public async Task<HttpClient> SignInAsync(string token = AdminToken)
@@ -55,14 +80,21 @@ public sealed class TestSilo : IAsyncDisposable
         return browser;
     }
 
-    /// <summary>Reconnects it to its store, and stops it in order. A second call waits for the first.</summary>
-    public ValueTask DisposeAsync() => new(_stopped ??= StopAsync());
+    /// <summary>Starts a silo of <see cref="TestCluster.Build"/>. A second call waits for the first.</summary>
+    public Task StartAsync() => _started ??= _host.StartAsync();
 
-    internal async Task StartAsync()
+    /// <summary>Reconnects it to its store, and stops it in order. A second call waits for the first.</summary>
+    public ValueTask DisposeAsync() => _ownsCluster ? _cluster.DisposeAsync() : new(StopAsync());
+
+    internal Task StopAsync() => _stopped ??= Task.Run(async () =>
     {
-        await _host.StartAsync();
-        _hasStarted = true;
-    }
+        IsCutOff = false;
+        await using var disposal = (IAsyncDisposable)_host;
+        if (_started is { IsCompletedSuccessfully: true })
+        {
+            await _host.StopAsync();
+        }
+    });
 
     private static WebApplication BuildWithConsole(Action<ISiloBuilder> configure)
     {
@@ -75,13 +107,24 @@ public sealed class TestSilo : IAsyncDisposable
         return application;
     }
 
-    private async Task StopAsync()
+    private void ApplySpec(ISiloBuilder builder, ClusterSpec spec)
     {
-        IsCutOff = false;
-        using var host = _host;
-        if (_hasStarted)
+        spec.Store.Attach(builder.BeCheap(), this, _cluster);
+        builder.Configure<ClusterOptions>(ids =>
         {
-            await host.StopAsync();
+            ids.ServiceId = spec.ServiceId ?? ids.ServiceId;
+            ids.ClusterId = spec.ClusterId ?? ids.ClusterId;
+        });
+        if (spec.IsPatient)
+        {
+            builder.BePatient();
         }
+
+        if (spec.Log is not null)
+        {
+            builder.Services.AddSingleton(spec.Log);
+        }
+
+        spec.ConfigureByNumber?.Invoke(builder, Number);
     }
 }
