@@ -24,7 +24,6 @@ public sealed class GuardedCluster : ServiceCluster, ILoggerProvider
     {
         Rules.Replace(AllRules);
         var configuration = new ConfigurationBuilder().Add(Rules).Build();
-        Configure = static options => options.Timeout = options.AcceptorTimeout = TimeSpan.FromSeconds(25);
         ConfigureSilo = silo => silo.AddCasPaxos(configuration).Services
             .AddSingleton<ILoggerProvider>(this)
             .AddSingleton<IClientConnections>(Connections)

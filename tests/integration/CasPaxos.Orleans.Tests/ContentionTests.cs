@@ -24,9 +24,7 @@ public sealed class ContentionTests(ServiceCluster service, ITestOutputHelper ou
     {
         Skip.For(PostgresBinaries.SkipReason);
         var key = new RegisterKey("contended");
-        var silos = service.Cluster.Silos
-            .Select(silo => service.Cluster.GetSiloServiceProvider(silo.SiloAddress))
-            .ToList();
+        var silos = service.Cluster.Silos;
         var longest = new long[24];
         var acknowledged = 0;
         var unknown = 0;

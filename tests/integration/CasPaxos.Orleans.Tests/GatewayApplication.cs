@@ -1,5 +1,6 @@
 using System.Net;
 using System.Runtime.CompilerServices;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -18,49 +19,29 @@ public sealed class GatewayApplication : IAsyncLifetime
     /// <summary>With this key in the request context, a filter of the silo moves a call to the thread pool.</summary>
     public const string Moved = "moved";
 
-    private readonly List<IHost> _hosts = [];
+    private TestCluster _cluster = null!;
+    private IClusterClient[] _clients = [];
 
-    public IServiceProvider Silo(int number) => _hosts[number].Services;
+    internal static ClusterSpec Spec { get; } = new()
+    {
+        Store = new TestStore.Given(),
+        Silos = 2,
+        Configure = static silo =>
+            silo.UseConnectionGuard().AddGrainService<EchoService>().AddOutgoingGrainCallFilter(MoveAsync),
+    };
 
-    public IClusterClient Client(int number) => _hosts[2 + number].Services.GetRequiredService<IClusterClient>();
+    public IServiceProvider Silo(int number) => _cluster[number];
 
-    public static IHost BuildSilo(int port, int gateway, int primary, Action<ISiloBuilder>? more = null) =>
-        Build(builder => builder.UseOrleans(silo =>
-        {
-            silo.UseLocalhostClustering(port, gateway, new IPEndPoint(IPAddress.Loopback, primary));
-            silo.UseConnectionGuard().AddGrainService<EchoService>().AddOutgoingGrainCallFilter(MoveAsync);
-            more?.Invoke(silo);
-        }));
+    public IClusterClient Client(int number) => _clients[number];
 
     public async ValueTask InitializeAsync()
     {
-        var (primary, gateways) = (FreePorts.Next(), new[] { FreePorts.Next(), FreePorts.Next() });
-        _hosts.Add(BuildSilo(primary, gateways[0], primary));
-        _hosts.Add(BuildSilo(FreePorts.Next(), gateways[1], primary));
-        _hosts.AddRange(gateways.Select(gateway => Build(builder => builder.UseOrleansClient(client =>
-            client.UseLocalhostClustering(gateway).AddIncomingGrainCallFilter(ForwardAsync)))));
-        foreach (var host in _hosts)
-        {
-            await host.StartAsync();
-        }
+        _cluster = await TestCluster.StartAsync(Spec);
+        _clients = await Task.WhenAll(_cluster.Silos.Select(silo =>
+            _cluster.ConnectAsync(static client => client.AddIncomingGrainCallFilter(ForwardAsync), silo.Number)));
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        foreach (var host in Enumerable.Reverse(_hosts))
-        {
-            await host.StopAsync();
-            host.Dispose();
-        }
-    }
-
-    private static IHost Build(Action<HostApplicationBuilder> configure)
-    {
-        var builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Logging.ClearProviders();
-        configure(builder);
-        return builder.Build();
-    }
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
     private static async Task MoveAsync(IOutgoingGrainCallContext call)
     {
@@ -190,7 +171,7 @@ public sealed class EchoGrain : Grain, IEchoGrain
     }
 }
 
-public sealed class EchoService(GrainId id, Silo silo, ILoggerFactory loggers)
+public sealed class EchoService(GrainId id, global::Orleans.Runtime.Silo silo, ILoggerFactory loggers)
     : GrainService(id, silo, loggers), IEchoService
 {
     public Task<object?> AskAsync(IEchoObserver observer, object value) => observer.EchoAsync(value);

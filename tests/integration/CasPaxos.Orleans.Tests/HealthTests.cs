@@ -14,35 +14,28 @@ public sealed class HealthTests
     public async Task Silos_and_clients_are_degraded_without_one_slot_and_not_ready_without_a_quorum_but_alive()
     {
         Skip.For(PostgresBinaries.SkipReason);
-        var cluster = new ServiceCluster();
+        await using var cluster = new ServiceCluster();
         await cluster.InitializeAsync();
-        try
-        {
-            HealthCheckService[] checks =
-            [
-                cluster.OneSilo.GetRequiredService<HealthCheckService>(),
-                cluster.Cluster.Client.ServiceProvider.GetRequiredService<HealthCheckService>(),
-            ];
-            var servers = cluster.Postgres.Servers;
+        HealthCheckService[] checks =
+        [
+            cluster.OneSilo.GetRequiredService<HealthCheckService>(),
+            cluster.Cluster.Client.ServiceProvider.GetRequiredService<HealthCheckService>(),
+        ];
+        var servers = cluster.Postgres.Servers;
 
-            await Task.WhenAll(checks.Select(check => UntilAsync(check, HealthStatus.Healthy, reachable: 3)));
-            await servers[2].KillAsync();
-            await Task.WhenAll(checks.Select(check => UntilAsync(check, HealthStatus.Degraded, reachable: 2)));
-            await servers[1].KillAsync();
-            var unhealthy = await Task.WhenAll(
-                checks.Select(check => UntilAsync(check, HealthStatus.Unhealthy, reachable: 1)));
-            await Task.WhenAll(servers[1].RestartAsync(), servers[2].RestartAsync());
-            await Task.WhenAll(checks.Select(check => UntilAsync(check, HealthStatus.Healthy, reachable: 3)));
+        await Task.WhenAll(checks.Select(check => UntilAsync(check, HealthStatus.Healthy, reachable: 3)));
+        await servers[2].KillAsync();
+        await Task.WhenAll(checks.Select(check => UntilAsync(check, HealthStatus.Degraded, reachable: 2)));
+        await servers[1].KillAsync();
+        var unhealthy = await Task.WhenAll(
+            checks.Select(check => UntilAsync(check, HealthStatus.Unhealthy, reachable: 1)));
+        await Task.WhenAll(servers[1].RestartAsync(), servers[2].RestartAsync());
+        await Task.WhenAll(checks.Select(check => UntilAsync(check, HealthStatus.Healthy, reachable: 3)));
 
-            Assert.All(unhealthy, report => Assert.Contains(
-                "Replica 1", report.Entries["caspaxos-ready"].Description, StringComparison.Ordinal));
-            Assert.All(unhealthy, report =>
-                Assert.Equal(HealthStatus.Healthy, report.Entries["caspaxos-live"].Status));
-        }
-        finally
-        {
-            await cluster.DisposeAsync();
-        }
+        Assert.All(unhealthy, report => Assert.Contains(
+            "Replica 1", report.Entries["caspaxos-ready"].Description, StringComparison.Ordinal));
+        Assert.All(unhealthy, report =>
+            Assert.Equal(HealthStatus.Healthy, report.Entries["caspaxos-live"].Status));
     }
 
     [Theory]

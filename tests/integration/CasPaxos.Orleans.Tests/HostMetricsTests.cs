@@ -1,10 +1,10 @@
 using CasPaxos.Coordination;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using OpenTelemetry;
 using OpenTelemetry.Metrics;
-using Orleans.TestingHost;
 
 namespace CasPaxos.Orleans.Tests;
 
@@ -20,8 +20,8 @@ public sealed class HostMetricsTests(StorageServer shared)
         StorageServer.Need();
         await using var one = await StartAsync();
         await using var other = await StartAsync();
-        using var ofOne = HostMetrics.Of(SiloOf(one));
-        using var ofOther = HostMetrics.Of(SiloOf(other));
+        using var ofOne = HostMetrics.Of(one.Silo);
+        using var ofOther = HostMetrics.Of(other.Silo);
         using var ofClient = HostMetrics.Of(one.Client.ServiceProvider);
 
         await AppendAsync(one);
@@ -45,7 +45,7 @@ public sealed class HostMetricsTests(StorageServer shared)
             .AddMeter("CasPaxos").AddReader(new BaseExportingMetricReader(exporter)).Build();
         await using var staying = await StartAsync();
         await using var leaving = await StartAsync();
-        using var ofStaying = HostMetrics.Of(SiloOf(staying));
+        using var ofStaying = HostMetrics.Of(staying.Silo);
         await Task.WhenAll(AppendAsync(staying), AppendAsync(leaving));
         var both = Export();
 
@@ -71,8 +71,8 @@ public sealed class HostMetricsTests(StorageServer shared)
         StorageServer.Need();
         await using var staying = await StartAsync();
         await using var leaving = await StartAsync();
-        using var ofStaying = HostMetrics.Of(SiloOf(staying));
-        using var ofLeaving = HostMetrics.Of(SiloOf(leaving));
+        using var ofStaying = HostMetrics.Of(staying.Silo);
+        using var ofLeaving = HostMetrics.Of(leaving.Silo);
         await Task.WhenAll(AppendAsync(staying), AppendAsync(leaving));
         await Eventually.HoldsAsync(() => Task.FromResult(
             ofStaying.Observed(Telemetry.SlotSize).Count + ofLeaving.Observed(Telemetry.SlotSize).Count == 2));
@@ -83,17 +83,14 @@ public sealed class HostMetricsTests(StorageServer shared)
         Assert.Single(ofStaying.Observed(Telemetry.SlotSize));
     }
 
-    private static IServiceProvider SiloOf(InProcessTestCluster cluster) => cluster.Silos[0].ServiceProvider;
+    private static async Task AppendAsync(TestCluster cluster) => Assert.IsType<Outcome.Applied>(
+        await cluster.Silo.GetRequiredService<IRegisterClient>().AppendAsync(new("key"), "1"u8.ToArray()));
 
-    private static async Task AppendAsync(InProcessTestCluster cluster) => Assert.IsType<Outcome.Applied>(
-        await SiloOf(cluster).GetRequiredService<IRegisterClient>().AppendAsync(new("key"), "1"u8.ToArray()));
-
-    private async Task<InProcessTestCluster> StartAsync()
+    private async Task<TestCluster> StartAsync()
     {
         var database = await shared.NewDatabaseAsync();
         return await StorageSlotHost.DeployAsync(1, (silo, _) => silo.AddCasPaxos(options =>
         {
-            (options.Timeout, options.AcceptorTimeout) = (2 * StorageSlotHost.Patience, StorageSlotHost.Patience);
             options.VerifyInterval = TimeSpan.FromMilliseconds(100);
             options.Slots.Add(new() { ConnectionString = database });
         }));

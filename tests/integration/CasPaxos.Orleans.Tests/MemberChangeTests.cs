@@ -11,11 +11,7 @@ public sealed class MemberChangeTests : IAsyncLifetime
 {
     private readonly ServiceCluster _silos = new()
     {
-        Configure = options =>
-        {
-            options.MemberChangeRest = TimeSpan.FromSeconds(1);
-            (options.Timeout, options.AcceptorTimeout) = (TimeSpan.FromMinutes(1), TimeSpan.FromSeconds(30));
-        },
+        Configure = options => options.MemberChangeRest = TimeSpan.FromSeconds(1),
     };
 
     private PostgresServer? _empty;
@@ -44,7 +40,7 @@ public sealed class MemberChangeTests : IAsyncLifetime
         var keys = Enumerable.Range(0, 50).Select(key => new RegisterKey($"replace/{key}")).ToList();
         foreach (var key in keys)
         {
-            Assert.IsType<Outcome.Applied>(await _silos.PatientRegisters.PutAsync(key, "v"u8.ToArray()));
+            Assert.IsType<Outcome.Applied>(await _silos.Registers.PutAsync(key, "v"u8.ToArray()));
         }
 
         await _silos.Postgres.Servers[0].KillAsync();
@@ -64,7 +60,7 @@ public sealed class MemberChangeTests : IAsyncLifetime
         Assert.Equal(3, after.Epoch);
         foreach (var key in keys)
         {
-            var read = await _silos.PatientRegisters.GetAsync(key);
+            var read = await _silos.Registers.GetAsync(key);
             Assert.True(read is Outcome.Applied { Current.Exists: true }, read.ToString());
         }
     }
@@ -122,7 +118,7 @@ public sealed class MemberChangeTests : IAsyncLifetime
                 slot.ConnectionString += ";Username=other";
             }
         };
-        var other = await _silos.Cluster.StartAdditionalSiloAsync();
+        var other = (await _silos.Cluster.AddSiloAsync()).Get<ILocalSiloDetails>();
 
         var refused = await Eventually.ReachedAsync(
             () => Record.ExceptionAsync(() => members.PlanAsync(change)).AsTask(), failure => failure is not null);

@@ -48,14 +48,14 @@ public sealed class MixedClusterTests() : StorageSlotServers(1)
 
         await Servers[1].KillAsync();
         await UseAsync("without the storage");
-        await Cluster.StartAdditionalSiloAsync();
+        await Cluster.AddSiloAsync();
         await Eventually.HoldsAsync(async () => (await ServingAsync()).SequenceEqual([true, false, true]));
         var listed = await Client.ListAsync("counter");
         await Servers[1].RestartAsync();
         await Eventually.HoldsAsync(async () => (await ServingAsync()).All(serves => serves));
 
         // The storage cannot list its registers, but a verification asks it for those of the others.
-        var registers = Cluster.GetSiloServiceProvider().GetRequiredService<SiloRegisters>().Client;
+        var registers = Cluster.Silo.Get<SiloRegisters>().Client;
         await Eventually.HoldsAsync(async () => await new Verifier(registers, new Pace(registers.Time), repair: true)
             .RunAsync(new VerificationReport { Prefix = "counter" }, default)
             .SingleAsync() is [] or [{ Repaired: true }]
@@ -188,7 +188,7 @@ public sealed class MostlyStorageTests(StorageServer shared)
         Assert.Equal([false, true, true], status.Slots.Select(slot => slot.Serves));
         Assert.Contains("leave-grain-storage.md", listing?.Message, StringComparison.Ordinal);
         Assert.Contains("cannot list", listing?.Message, StringComparison.Ordinal);
-        Assert.False(cluster.Silos[0].ServiceProvider.GetRequiredService<RegisterHost>().View.CanList);
+        Assert.False(cluster.Silo.Get<RegisterHost>().View.CanList);
     }
 
     /// <summary>Like most providers, it works only after its silo, or the init, has started it.</summary>

@@ -1,6 +1,7 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
+using CasPaxos.Testing;
 using CasPaxos.Testing.Acceptors;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -36,7 +37,7 @@ public sealed class MixedInitTests(StorageServer shared) : IAsyncLifetime
         _options.Slots.Add(new CasPaxosSlotOptions { ConnectionString = "" });
         _options.Slots.Add(new CasPaxosSlotOptions { GrainStorage = Storage, Incarnation = Guid.NewGuid() });
         _options.Slots.Add(new CasPaxosSlotOptions { ConnectionString = "" });
-        if (Testing.PostgresBinaries.SkipReason is null)
+        if (PostgresBinaries.SkipReason is null)
         {
             _options.Slots[0].ConnectionString = await shared.NewDatabaseAsync();
             _options.Slots[2].ConnectionString = await shared.NewDatabaseAsync();

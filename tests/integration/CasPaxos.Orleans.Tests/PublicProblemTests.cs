@@ -24,6 +24,7 @@ public sealed class PublicProblemTests
         var service = new ServiceCluster
         {
             Silos = 1,
+            IsPatient = false,
             Configure = options => options.Timeout = TimeSpan.FromSeconds(2),
         };
         await service.InitializeAsync();

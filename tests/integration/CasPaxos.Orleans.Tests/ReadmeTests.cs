@@ -1,6 +1,6 @@
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
-using Orleans.TestingHost;
 
 namespace CasPaxos.Orleans.Tests;
 
@@ -13,11 +13,8 @@ public sealed class ReadmeTests
         Skip.For(PostgresBinaries.SkipReason);
         await using var postgres = await PostgresTestCluster.StartAsync(
             server: new PostgresServerOptions { InMemory = true });
-        var builder = new InProcessTestClusterBuilder(1);
-        builder.ConfigureSilo((_, siloBuilder) => AddTo(siloBuilder, postgres.ConnectionStrings));
-        builder.ConfigureClient(clientBuilder => clientBuilder.AddCasPaxos());
-        await using var cluster = builder.Build();
-        await cluster.DeployAsync();
+        await using var cluster =
+            await StorageSlotHost.StartAsync(1, (silo, _) => AddTo(silo, postgres.ConnectionStrings));
 
         Assert.True(await UseAsync(cluster.Client));
     }

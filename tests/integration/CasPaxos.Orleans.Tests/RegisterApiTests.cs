@@ -12,7 +12,7 @@ public sealed class RegisterApiTests(RegisterApiTests.WithChanges service) : ICl
 {
     private static int _keys;
 
-    private IRegisterClient Registers => service.PatientRegisters;
+    private IRegisterClient Registers => service.Registers;
 
     private IGrainFactory Grains => service.Cluster.Client;
 
@@ -238,10 +238,7 @@ public sealed class RegisterApiTests(RegisterApiTests.WithChanges service) : ICl
         Need();
         var key = NewKey();
         var operation = new Operation(new OperationId(Guid.NewGuid()), new Change.Increment(5));
-        var silos = service.Cluster.Silos
-            .Select(silo => service.Cluster.GetSiloServiceProvider(silo.SiloAddress))
-            .Select(services => services.GetRequiredService<IRegisterClient>())
-            .ToList();
+        var silos = service.Cluster.Silos.Select(silo => silo.Get<IRegisterClient>()).ToList();
 
         var first = Assert.IsType<Outcome.Applied>(await silos[0].ExecuteAsync(key, operation, null));
         var retry = Assert.IsType<Outcome.Applied>(
@@ -296,7 +293,6 @@ public sealed class RegisterApiTests(RegisterApiTests.WithChanges service) : ICl
         /// <summary>Adds the two changes.</summary>
         public WithChanges() => Configure = static options =>
         {
-            (options.Timeout, options.AcceptorTimeout) = (TimeSpan.FromMinutes(1), TimeSpan.FromSeconds(30));
             options.Changes["repeat"] = static (_, arguments) =>
                 new ChangeResult.Write((byte[])[.. arguments.Span, .. arguments.Span]);
             options.Changes["throw"] = static (_, _) => throw new InvalidOperationException("on purpose");

@@ -93,25 +93,18 @@ public sealed class SecurityTests(ServiceCluster service) : IClassFixture<Servic
     {
         Skip.For(PostgresBinaries.SkipReason);
         var arrived = new ConcurrentBag<object?>();
-        var watched = new ServiceCluster
+        await using var watched = new ServiceCluster
         {
             ConfigureSilo = silo => silo.AddIncomingGrainCallFilter(new AcceptorWatch(arrived)),
         };
         await watched.InitializeAsync();
-        try
-        {
-            RequestContext.Set("beside", "from a client");
+        RequestContext.Set("beside", "from a client");
 
-            await watched.Cluster.Client.GetGrain<IRegisterServiceGrain>(0)
-                .ExecuteAsync(Guid.NewGuid(), [new RequestMessage(RequestVerb.Locate, "with-a-context")]);
+        await watched.Cluster.Client.GetGrain<IRegisterServiceGrain>(0)
+            .ExecuteAsync(Guid.NewGuid(), [new RequestMessage(RequestVerb.Locate, "with-a-context")]);
 
-            Assert.NotEmpty(arrived);
-            Assert.All(arrived, Assert.Null);
-        }
-        finally
-        {
-            await watched.DisposeAsync();
-        }
+        Assert.NotEmpty(arrived);
+        Assert.All(arrived, Assert.Null);
     }
 
     private static AcceptorBatch Read(Guid incarnation) => new()

@@ -1,37 +1,35 @@
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.TestingHost;
 
 namespace CasPaxos.Orleans.Tests;
 
 /// <summary>Silos in this process, one for each slot, with real PostgreSQL servers.</summary>
 public class ServiceCluster : IAsyncLifetime
 {
-    private PostgresTestCluster? _postgres;
-    private InProcessTestCluster? _cluster;
+    private readonly TestScope _scope = new();
 
     /// <summary>The silos and their client.</summary>
-    public InProcessTestCluster Cluster => _cluster!;
+    public TestCluster Cluster { get; private set; } = null!;
 
     /// <summary>The databases.</summary>
-    internal PostgresTestCluster Postgres => _postgres!;
+    internal PostgresTestCluster Postgres { get; private set; } = null!;
 
     /// <summary>The registers, through an Orleans client.</summary>
     public IRegisterClient Registers => Cluster.Client.GetRegisterClient();
 
-    /// <summary>Like <see cref="Registers"/>, but it outlasts the stalls of a busy machine.</summary>
-    public IRegisterClient PatientRegisters => field ??= new GrainRegisterClient(
-        Cluster.Client, new GrainRegisterClientOptions { Timeout = TimeSpan.FromMinutes(1) });
-
     /// <summary>The services of one silo, always the same one.</summary>
-    public IServiceProvider OneSilo => Cluster.GetSiloServiceProvider(Cluster.Silos[0].SiloAddress);
+    public IServiceProvider OneSilo => Cluster.Silo;
 
     /// <summary>The services of all silos that run.</summary>
-    public IEnumerable<IServiceProvider> AllSilos => Cluster.GetActiveSilos().Select(silo => silo.ServiceProvider);
+    public IEnumerable<IServiceProvider> AllSilos => Cluster.Silos;
 
     /// <summary>How many silos. Each one belongs to the slot with its number.</summary>
-    public short Silos { get; init; } = 3;
+    public int Silos { get; init; } = 3;
+
+    /// <inheritdoc cref="ClusterSpec.IsPatient"/>
+    public bool IsPatient { get; init; } = true;
 
     /// <summary>Additional settings of every database.</summary>
     public Dictionary<string, string> Settings { get; } = [];
@@ -50,39 +48,27 @@ public class ServiceCluster : IAsyncLifetime
             return;
         }
 
-        _postgres = await PostgresTestCluster.StartAsync(
-            server: new PostgresServerOptions { InMemory = true, Settings = Settings });
-        var builder = new InProcessTestClusterBuilder(Silos);
-        builder.ConfigureSilo((silo, siloBuilder) => siloBuilder.AddCasPaxos(options =>
+        Postgres = _scope.AddServer(
+            await PostgresTestCluster.StartAsync(server: new() { InMemory = true, Settings = Settings }));
+        Cluster = await _scope.StartClusterAsync(new()
         {
-            foreach (var connectionString in _postgres.ConnectionStrings)
+            Store = new TestStore.Postgres(Postgres),
+            Silos = Silos,
+            IsPatient = IsPatient,
+            ConfigureByNumber = (silo, number) => silo.AddCasPaxos(options =>
             {
-                options.Slots.Add(new CasPaxosSlotOptions { ConnectionString = connectionString });
-            }
-
-            var number = int.Parse(silo.SiloName.Split('_')[^1], System.Globalization.CultureInfo.InvariantCulture);
-            options.Slot = number < 3 ? number : null;
-            Configure?.Invoke(options);
-        }));
-        builder.ConfigureSilo((_, silo) => silo.Services.AddHealthChecks().AddCasPaxos());
-        builder.ConfigureSilo((_, silo) => ConfigureSilo?.Invoke(silo));
-        builder.ConfigureClient(client => client.AddCasPaxos());
-        builder.ConfigureClient(client => client.Services.AddHealthChecks().AddCasPaxos());
-        _cluster = builder.Build();
-        await _cluster.DeployAsync();
+                options.Slot = number < 3 ? number : null;
+                Configure?.Invoke(options);
+            }).Services.AddHealthChecks().AddCasPaxos(),
+            Configure = silo => ConfigureSilo?.Invoke(silo),
+            ConfigureClient = static client => client.AddCasPaxos().Services.AddHealthChecks().AddCasPaxos(),
+        });
     }
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        if (_cluster is not null)
-        {
-            await _cluster.DisposeAsync();
-        }
-
-        if (_postgres is not null)
-        {
-            await _postgres.DisposeAsync();
-        }
+        await _scope.DisposeAsync();
+        GC.SuppressFinalize(this);
     }
 }

@@ -2,7 +2,6 @@ using CasPaxos.Acceptors;
 using CasPaxos.Testing.Acceptors;
 using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
-using Orleans.TestingHost;
 using static CasPaxos.Testing.Acceptors.AcceptorCalls;
 
 namespace CasPaxos.Orleans.Tests;
@@ -187,16 +186,11 @@ public sealed class StorageSlotAdoNetTests(StorageServer shared) : IDisposable
         StorageServer.Need();
         var database = await shared.NewStorageDatabaseAsync();
         await StorageServer.RunAsync(database, DropKey);
-        var builder = new InProcessTestClusterBuilder(1);
-        builder.ConfigureSilo((_, silo) =>
-        {
-            silo.AddCasPaxosAdoNetSlot(StorageSlotHost.Name, Point(database));
-            silo.AddCasPaxos(options => options.Slots.Add(
-                new CasPaxosSlotOptions { GrainStorage = StorageSlotHost.Name, Incarnation = Guid.NewGuid() }));
-        });
-        await using var cluster = builder.Build();
 
-        var failure = await Assert.ThrowsAnyAsync<Exception>(() => cluster.DeployAsync());
+        var failure = await Assert.ThrowsAnyAsync<Exception>(() => StorageSlotHost.StartAsync(1, (silo, _) => silo
+            .AddCasPaxosAdoNetSlot(StorageSlotHost.Name, Point(database))
+            .AddCasPaxos(options => options.Slots.Add(
+                new CasPaxosSlotOptions { GrainStorage = StorageSlotHost.Name, Incarnation = Guid.NewGuid() }))));
 
         Assert.Contains("unique key", failure.ToString(), StringComparison.Ordinal);
     }

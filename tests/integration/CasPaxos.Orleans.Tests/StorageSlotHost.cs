@@ -1,5 +1,6 @@
 using System.Globalization;
 using CasPaxos.Orleans.Hosting;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
 using Microsoft.Extensions.DependencyInjection;
@@ -8,7 +9,6 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Configuration;
 using Orleans.Storage;
-using Orleans.TestingHost;
 
 namespace CasPaxos.Orleans.Tests;
 
@@ -18,22 +18,14 @@ internal static class StorageSlotHost
     /// <summary>The name of the only storage of most tests.</summary>
     public const string Name = "slot";
 
+    private const string Service = "tests";
+
     /// <summary>Long, because the machine may be busy.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
     /// <summary>Builds the host of a silo, without starting it.</summary>
-    public static IHost Build(Action<ISiloBuilder> configure, string serviceId = "tests")
-    {
-        var builder = Host.CreateApplicationBuilder();
-        builder.Logging.ClearProviders();
-        builder.UseOrleans(silo =>
-        {
-            silo.UseLocalhostClustering();
-            silo.Configure<ClusterOptions>(options => options.ServiceId = serviceId);
-            configure(silo);
-        });
-        return builder.Build();
-    }
+    public static IHost Build(Action<ISiloBuilder> configure, string serviceId = Service) =>
+        new HostBuilder().UseOrleans(silo => configure(silo.UseLocalhostClustering(serviceId: serviceId))).Build();
 
     /// <summary>
     /// Starts silos and a client. Before that, initialises the slots as an operator does: once, with a host that has
@@ -41,21 +33,29 @@ internal static class StorageSlotHost
     /// </summary>
     /// <param name="silos">How many silos to start.</param>
     /// <param name="configure">Configures the silo with this number.</param>
-    public static async Task<InProcessTestCluster> DeployAsync(short silos, Action<ISiloBuilder, int> configure)
+    /// <param name="isPatient">False for the timeouts of the product.</param>
+    public static async Task<TestCluster> DeployAsync(
+        int silos, Action<ISiloBuilder, int> configure, bool isPatient = true)
     {
-        var builder = new InProcessTestClusterBuilder(silos);
-        builder.ConfigureSilo((silo, siloBuilder) => configure(
-            siloBuilder, int.Parse(silo.SiloName.Split('_')[^1], CultureInfo.InvariantCulture)));
-        builder.ConfigureClient(client => client.AddCasPaxos());
-        using (var host = Build(silo => configure(silo, 0), builder.Options.ServiceId))
+        using (var host = Build(silo => configure(silo, 0)))
         {
             await host.Services.InitializeCasPaxosAsync();
         }
 
-        var cluster = builder.Build();
-        await cluster.DeployAsync();
-        return cluster;
+        return await StartAsync(silos, configure, isPatient);
     }
+
+    /// <summary>The same without the init.</summary>
+    public static Task<TestCluster> StartAsync(int silos, Action<ISiloBuilder, int> configure, bool isPatient = true) =>
+        TestCluster.StartAsync(new()
+        {
+            Store = new TestStore.Given(),
+            Silos = silos,
+            ServiceId = Service,
+            IsPatient = isPatient,
+            ConfigureByNumber = configure,
+            ConfigureClient = static client => client.AddCasPaxos(),
+        });
 
     /// <summary>Makes services with storages that need no silo.</summary>
     public static ServiceProvider Services(params (string Name, IGrainStorage Storage)[] storages)

@@ -1,5 +1,5 @@
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
-using Orleans.TestingHost;
 
 namespace CasPaxos.Orleans.Tests;
 
@@ -7,13 +7,13 @@ namespace CasPaxos.Orleans.Tests;
 /// <param name="storages">The servers that have these tables.</param>
 public abstract class StorageSlotServers(params int[] storages) : IAsyncLifetime
 {
-    private InProcessTestCluster? _cluster;
+    private TestCluster? _cluster;
 
     /// <summary>The servers, one for each slot. Empty if PostgreSQL is missing.</summary>
     protected PostgresServer[] Servers { get; private set; } = [];
 
     /// <summary>The silos.</summary>
-    protected InProcessTestCluster Cluster => _cluster!;
+    protected TestCluster Cluster => _cluster!;
 
     /// <inheritdoc/>
     public async ValueTask InitializeAsync()
@@ -30,7 +30,7 @@ public abstract class StorageSlotServers(params int[] storages) : IAsyncLifetime
             await StorageServer.RunAsync(Servers[storage].ConnectionString(), StorageServer.Script());
         }
 
-        _cluster = await StorageSlotHost.DeployAsync(3, Configure);
+        _cluster = await StorageSlotHost.DeployAsync(3, Configure, isPatient: false);
     }
 
     /// <inheritdoc/>

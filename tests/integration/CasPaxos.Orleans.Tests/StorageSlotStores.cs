@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Postgres;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Testing;
@@ -5,7 +6,6 @@ using CasPaxos.Testing.Acceptors;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Storage;
-using Orleans.TestingHost;
 
 namespace CasPaxos.Orleans.Tests;
 
@@ -170,26 +170,15 @@ public sealed class StorageMemorySuiteTests(StorageMemorySilo silo) : AcceptorSu
 /// <summary>A silo with memory storage.</summary>
 public sealed class StorageMemorySilo : IAsyncLifetime
 {
-    private InProcessTestCluster? _cluster;
+    private TestSilo _silo = null!;
 
-    public IGrainStorage Storage => new WithoutLifecycle(
-        _cluster!.Silos[0].ServiceProvider.GetRequiredKeyedService<IGrainStorage>(StorageSlotHost.Name));
+    public IGrainStorage Storage =>
+        new WithoutLifecycle(_silo.GetRequiredKeyedService<IGrainStorage>(StorageSlotHost.Name));
 
-    public async ValueTask InitializeAsync()
-    {
-        var builder = new InProcessTestClusterBuilder(1);
-        builder.ConfigureSilo((_, silo) => silo.AddMemoryGrainStorage(StorageSlotHost.Name));
-        _cluster = builder.Build();
-        await _cluster.DeployAsync();
-    }
+    public async ValueTask InitializeAsync() => _silo = await TestSilo.StartAsync(
+        new() { Store = new TestStore.Given(), Configure = silo => silo.AddMemoryGrainStorage(StorageSlotHost.Name) });
 
-    public async ValueTask DisposeAsync()
-    {
-        if (_cluster is not null)
-        {
-            await _cluster.DisposeAsync();
-        }
-    }
+    public ValueTask DisposeAsync() => _silo.DisposeAsync();
 
     /// <summary>Hides the lifecycle of the storage, because its silo has already started it.</summary>
     private sealed class WithoutLifecycle(IGrainStorage storage) : IGrainStorage

@@ -1,10 +1,10 @@
 using System.Text;
 using CasPaxos.Orleans.Admin;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Membership;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.TestingHost;
 
 namespace CasPaxos.Orleans.Tests;
 
@@ -12,10 +12,9 @@ namespace CasPaxos.Orleans.Tests;
 /// Three replicas in ADO.NET grain storage move into tables of their own, in the same databases, as
 /// docs/runbooks/leave-grain-storage.md says.
 /// </summary>
+[Trait("Category", "Slow")]
 public sealed class StorageWayOutTests : IAsyncLifetime
 {
-    private const string Service = "way out";
-
     private static readonly RegisterKey Counter = new("counter");
 
     private readonly Guid[] _incarnations = [Guid.NewGuid(), Guid.NewGuid(), Guid.NewGuid()];
@@ -23,11 +22,11 @@ public sealed class StorageWayOutTests : IAsyncLifetime
     private readonly List<string> _databases = [];
     private readonly TestScope _scope = new();
     private string _invariant = "Npgsql";
-    private InProcessTestCluster? _cluster;
+    private TestCluster? _cluster;
 
     private IRegisterClient Registers => _cluster!.Client.GetRegisterClient();
 
-    private IServiceProvider Silo => _cluster!.Silos[0].ServiceProvider;
+    private TestSilo Silo => _cluster!.Silo;
 
     public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
@@ -54,7 +53,6 @@ public sealed class StorageWayOutTests : IAsyncLifetime
     [Theory]
     [InlineData(false, 1050)] // More than one step of a change.
     [InlineData(true, 100)]
-    [Trait("Category", "Slow")]
     public async Task On_MariaDB_and_MySQL_all_three_move(bool isMySql, int registers)
     {
         var reason = isMySql ? MariaDbServer.MySqlSkipReason : MariaDbServer.SkipReason;
@@ -74,7 +72,7 @@ public sealed class StorageWayOutTests : IAsyncLifetime
 
     private async Task MoveAsync(int registers, Func<Task> harm)
     {
-        using (var host = StorageSlotHost.Build(silo => Configure(silo, hasOld: true, hasNew: false), Service))
+        using (var host = StorageSlotHost.Build(silo => Configure(silo, hasOld: true, hasNew: false)))
         {
             await host.Services.InitializeCasPaxosAsync();
         }
@@ -138,12 +136,7 @@ public sealed class StorageWayOutTests : IAsyncLifetime
     private async Task StartAsync(bool hasOld)
     {
         await (_cluster?.DisposeAsync() ?? ValueTask.CompletedTask);
-        var builder = new InProcessTestClusterBuilder(2);
-        builder.Options.ServiceId = Service;
-        builder.ConfigureSilo((_, silo) => Configure(silo, hasOld, hasNew: true));
-        builder.ConfigureClient(client => client.AddCasPaxos(options => options.Timeout = TimeSpan.FromSeconds(25)));
-        _cluster = builder.Build();
-        await _cluster.DeployAsync();
+        _cluster = await StorageSlotHost.StartAsync(2, (silo, _) => Configure(silo, hasOld, hasNew: true));
     }
 
     private void Configure(ISiloBuilder silo, bool hasOld, bool hasNew)
@@ -163,7 +156,6 @@ public sealed class StorageWayOutTests : IAsyncLifetime
             slots.ForEach(options.Slots.Add);
             options.AllowSharedServer = _servers.Count == 1;
             options.MemberChangeRest = TimeSpan.FromSeconds(5);
-            (options.Timeout, options.AcceptorTimeout) = (TimeSpan.FromSeconds(25), StorageSlotHost.Patience);
         });
     }
 }

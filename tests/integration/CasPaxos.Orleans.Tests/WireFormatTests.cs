@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using CasPaxos.Orleans.Connections;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -15,14 +16,14 @@ public sealed class WireFormatTests
     [Trait("Category", "Slow")]
     public async Task Another_format_stops_the_start_with_the_remedy(string change, string message)
     {
-        var port = FreePorts.Next();
-        using var silo = GatewayApplication.BuildSilo(port, FreePorts.Next(), port, builder =>
-            builder.Services.AddSingleton<OrleansWire>(services => new OtherWire(services, change)));
+        await using var cluster = new TestCluster(GatewayApplication.Spec);
+        cluster.Configure +=
+            silo => silo.Services.AddSingleton<OrleansWire>(services => new OtherWire(services, change));
 
-        var failure = await Assert.ThrowsAsync<OrleansConfigurationException>(() => silo.StartAsync());
+        var refusal = await cluster.RefuseAsync(0);
 
-        Assert.Contains("has a message format that the gateway guard", failure.Message, StringComparison.Ordinal);
-        Assert.Contains(message, failure.Message, StringComparison.Ordinal);
+        Assert.Contains("has a message format that the gateway guard", refusal, StringComparison.Ordinal);
+        Assert.Contains(message, refusal, StringComparison.Ordinal);
     }
 
     private sealed class OtherWire(IServiceProvider services, string change) : OrleansWire(services)
