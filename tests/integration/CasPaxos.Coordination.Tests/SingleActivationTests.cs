@@ -24,8 +24,8 @@ public sealed class SingleActivationTests(Silos silos)
     public async Task A_second_activation_waits_and_after_its_read_the_first_cannot_write()
     {
         var first = FencingToken.Parse(await Grain.TermAsync());
-        using var rival = await silos.StartRivalAsync(TimeSpan.FromHours(1));
-        var twin = rival.Services.GetRequiredService<IGrainFactory>().GetGrain<ISoleGrain>(_id);
+        await using var rival = await silos.StartRivalAsync(TimeSpan.FromHours(1));
+        var twin = rival.Client.GetGrain<ISoleGrain>(_id);
         var second = twin.TermAsync();
         await Eventually.HoldsAsync(async () => await Admin.ReadLockAsync(first.LockName) is [_, _]);
         Assert.Equal((1, false), (await Grain.AddAsync(), second.IsCompleted));
@@ -40,7 +40,6 @@ public sealed class SingleActivationTests(Silos silos)
         // The rival's release sends no notice to these silos, and they make no periodic reads.
         await Eventually.HoldsAsync(async () => await Admin.ReadLockAsync(first.LockName) is []);
         Assert.Equal(3, await Grain.AddAsync());
-        await rival.StopAsync();
     }
 
     [Fact]
@@ -48,15 +47,14 @@ public sealed class SingleActivationTests(Silos silos)
     public async Task An_activation_that_has_lost_its_lock_ends()
     {
         var admin = Admin;
-        using var rival = await silos.StartRivalAsync(TimeSpan.FromSeconds(8));
-        var grain = rival.Services.GetRequiredService<IGrainFactory>().GetGrain<ISoleGrain>(_id);
+        await using var rival = await silos.StartRivalAsync(TimeSpan.FromSeconds(8));
+        var grain = rival.Client.GetGrain<ISoleGrain>(_id);
         var first = await grain.TermAsync();
 
         await admin.ForceReleaseAsync(FencingToken.Parse(first).LockName);
 
         await SoleGrain.Contexts[first].Deactivated.WaitAsync(TimeSpan.FromMinutes(3));
         Assert.NotEqual(first, await Grain.TermAsync());
-        await rival.StopAsync();
     }
 
     [Fact]
@@ -125,10 +123,10 @@ public sealed class SingleActivationTests(Silos silos)
     public async Task An_activation_that_cannot_end_gives_its_lock_up()
     {
         var (admin, hanging) = (Admin, new TaskCompletionSource());
-        using var rival = await silos.StartRivalAsync(TimeSpan.FromHours(1));
-        rival.Services.GetRequiredService<IOptions<GrainCollectionOptions>>().Value.DeactivationTimeout =
+        await using var rival = await silos.StartRivalAsync(TimeSpan.FromHours(1));
+        rival.Silo.Get<IOptions<GrainCollectionOptions>>().Value.DeactivationTimeout =
             TimeSpan.FromSeconds(1);
-        var grain = rival.Services.GetRequiredService<IGrainFactory>().GetGrain<ISoleGrain>(_id);
+        var grain = rival.Client.GetGrain<ISoleGrain>(_id);
         var context = SoleGrain.Contexts[await grain.TermAsync()];
         context.SetComponent(hanging);
 
@@ -137,7 +135,6 @@ public sealed class SingleActivationTests(Silos silos)
         await Eventually.HoldsAsync(async () => await admin.ReadLockAsync(context.GetFencingToken()!.LockName) is []);
         hanging.SetResult();
         await call;
-        await rival.StopAsync();
     }
 
     [Theory]
@@ -158,10 +155,10 @@ public sealed class SingleActivationTests(Silos silos)
 
     private async Task<SiloAddress> MigrateAsync(IGrainContext context)
     {
-        var target = silos.Cluster.Silos.First(silo => !silo.SiloAddress.Equals(context.Address.SiloAddress));
-        context.Migrate(new() { [IPlacementDirector.PlacementHintKey] = target.SiloAddress });
+        var target = silos.Cluster.Silos.First(silo => !silo.Address.Equals(context.Address.SiloAddress));
+        context.Migrate(new() { [IPlacementDirector.PlacementHintKey] = target.Address });
         await context.Deactivated;
-        return target.SiloAddress;
+        return target.Address;
     }
 
     [StatelessWorker]
