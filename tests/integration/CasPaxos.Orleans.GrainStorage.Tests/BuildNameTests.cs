@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Simulation;
 using CasPaxos.Testing;
@@ -42,6 +43,7 @@ public sealed class BuildNameTests
 
     [Theory]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     [InlineData("names-ignore-own-clear", "one => one.State == own", "one => one.State == own && !one.IsCleared")]
     [InlineData("names-ignore-later-clear", "IsOlder(one.State, state.State)", "true")]
     [InlineData("names-take-first-of-several", ": names;", ": names[..1];")]
@@ -112,16 +114,16 @@ public sealed class BuildNameTests
     public async Task A_journaled_grain_continues_one_earlier_log_reports_unused_ones_and_names_several()
     {
         using var log = new RecordingLogger();
-        var builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Logging.AddProvider(log);
-        builder.Services.AddSingleton<IRegisterClient>(_registers);
-        builder.UseOrleans(silo => silo.UseLocalhostClustering(FreePorts.Next(), 0, serviceId: Storages.ServiceName)
-            .AddLogStorageBasedLogConsistencyProviderAsDefault()
-            .AddCasPaxosGrainStorage("Default", options => options.Timeout = Storages.Ample));
-        using var host = builder.Build();
-        await host.StartAsync();
+        await using var silo = await TestSilo.StartAsync(new()
+        {
+            Store = new TestStore.Given(_registers),
+            ServiceId = Storages.ServiceName,
+            Log = log,
+            Configure = static builder =>
+                builder.AddLogStorageBasedLogConsistencyProviderAsDefault().AddCasPaxosGrainStorage("Default"),
+        });
         var own = typeof(HistoryGrain<string>).FullName!;
-        var record = host.Services.GetRequiredService<IGrainStorageSerializer>()
+        var record = silo.Get<IGrainStorageSerializer>()
             .Serialize(new LogStateWithMetaData<string> { Log = ["a", "b"] });
         var version = typeof(string).Assembly.GetName().Version!.Major;
 
@@ -131,11 +133,10 @@ public sealed class BuildNameTests
         Assert.Contains(4019, log.Ids);
         var refusal = await Assert.ThrowsAnyAsync<OrleansException>(() => AddAsync("several", 8, 9));
         Assert.Matches("Version=8.0.0.0.* and .*Version=9.0.0.0", refusal.Message);
-        await host.StopAsync();
 
         async Task<int> AddAsync(string key, params int[] builds)
         {
-            var grain = host.Services.GetRequiredService<IGrainFactory>().GetGrain<IHistoryGrain<string>>(key);
+            var grain = silo.Client.GetGrain<IHistoryGrain<string>>(key);
             foreach (var build in builds)
             {
                 var name = own.Replace($"={version}.", $"={build}.", StringComparison.Ordinal);

@@ -1,10 +1,10 @@
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Postgres;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Testing;
 using Orleans.Storage;
-using Orleans.TestingHost;
 using static CasPaxos.Orleans.GrainStorage.Tests.SharedDatabases;
 using static CasPaxos.Orleans.GrainStorage.Tests.Storages;
 
@@ -100,14 +100,14 @@ public sealed class TwoClusterTests(SharedDatabases databases)
     }
 
     /// <summary>Counts the rows of a cluster's grains in each database, with those of deleted registers.</summary>
-    private Task<int[]> CountRowsAsync(InProcessTestCluster cluster)
+    private Task<int[]> CountRowsAsync(TestCluster cluster)
     {
         var stores = databases.Postgres.Cluster;
-        var request = new ScanRequest(stores.Configuration.Epoch, $"grains/{cluster.Options.ServiceId}/", null, 100);
+        var request = new ScanRequest(stores.Configuration.Epoch, $"grains/{cluster.ServiceId}/", null, 100);
         return Task.WhenAll(stores.Acceptors.Select(async one => (await one.ScanAsync(request, default)).Rows.Count));
     }
 
-    private static IInjectedGrain Grain(InProcessTestCluster cluster) =>
+    private static IInjectedGrain Grain(TestCluster cluster) =>
         cluster.Client.GetGrain<IInjectedGrain>("shared");
 }
 

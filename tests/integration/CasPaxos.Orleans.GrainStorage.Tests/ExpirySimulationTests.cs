@@ -43,6 +43,7 @@ public sealed class ExpirySimulationTests(ITestOutputHelper output)
     [Theory]
     [MemberData(nameof(Mutants))]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public void A_mutant_is_caught(string name)
     {
         var mutant = ExpiryMutants.All.Single(one => one.Name == name);

@@ -1,7 +1,7 @@
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Orleans.Storage;
-using Orleans.TestingHost;
 using static CasPaxos.Orleans.GrainStorage.Tests.SharedDatabases;
 
 namespace CasPaxos.Orleans.GrainStorage.Tests;
@@ -9,9 +9,9 @@ namespace CasPaxos.Orleans.GrainStorage.Tests;
 /// <summary>The uses of a grain storage in applications, on two silos with real databases.</summary>
 public abstract class GrainSuite(SharedDatabases databases, bool service) : IAsyncLifetime
 {
-    private InProcessTestCluster? _cluster;
+    private TestCluster? _cluster;
 
-    private InProcessTestCluster Cluster => _cluster!;
+    private TestCluster Cluster => _cluster!;
 
     public async ValueTask InitializeAsync()
     {
@@ -71,7 +71,7 @@ public abstract class GrainSuite(SharedDatabases databases, bool service) : IAsy
     {
         var cluster = databases.Postgres.Cluster;
         var client = new RegisterClient(cluster.Configuration, cluster.Acceptors);
-        var page = await client.ListAsync($"grains/{Cluster.Options.ServiceId}/");
+        var page = await client.ListAsync($"grains/{Cluster.ServiceId}/");
         return [.. page.Registers.Select(register => register.Key.Text.Split('/', 3)[2])];
     }
 
@@ -103,8 +103,8 @@ public abstract class GrainSuite(SharedDatabases databases, bool service) : IAsy
     /// <summary>Two silos activate the same grain.</summary>
     private async Task OfTwoActivationsOneWinsAsync()
     {
-        var left = Cluster.Grains(0).GetGrain<ISplitGrain>("split");
-        var right = Cluster.Grains(1).GetGrain<ISplitGrain>("split");
+        var left = Cluster[0].Client.GetGrain<ISplitGrain>("split");
+        var right = Cluster[1].Client.GetGrain<ISplitGrain>("split");
         var loser = (await right.DescribeAsync()).Activation;
         Assert.NotEqual((await left.DescribeAsync()).Activation, loser);
 

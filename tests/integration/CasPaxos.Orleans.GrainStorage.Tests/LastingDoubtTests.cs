@@ -1,5 +1,6 @@
 using System.Net;
 using CasPaxos.Changes;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
@@ -29,8 +30,8 @@ public sealed class LastingDoubtTests
     public async Task A_grain_whose_write_stays_unknown_for_good_begins_again_from_the_stored_state()
     {
         var registers = new LosingClient();
-        using var host = await StartAsync(registers);
-        var grain = host.Services.GetRequiredService<IGrainFactory>().GetGrain<IAppendingGrain>(1);
+        await using var silo = await StartAsync(registers);
+        var grain = silo.Client.GetGrain<IAppendingGrain>(1);
         await grain.AppendAsync("first");
 
         // An outage alone leaves the activation, with what it has in memory.
@@ -52,16 +53,14 @@ public sealed class LastingDoubtTests
 
         await Assert.ThrowsAsync<GrainStateOutcomeUnknownException>(() => grain.AppendAsync("failed"));
         Assert.Equal("first second third fourth fifth last", await grain.AppendAsync("last"));
-        await host.StopAsync();
     }
 
-    private static Task<IHost> StartAsync(IRegisterClient registers) => new HostBuilder().UseOrleans(silo =>
+    private static Task<TestSilo> StartAsync(IRegisterClient registers) => TestSilo.StartAsync(new()
     {
-        var port = FreePorts.Next();
-        silo.UseLocalhostClustering(port, gatewayPort: 0, new IPEndPoint(IPAddress.Loopback, port));
-        silo.Services.AddSingleton(
-            services => Storages.Make(registers, contexts: new(services.GetService<IGrainContextAccessor>)));
-    }).StartAsync();
+        Store = new TestStore.Given(),
+        Configure = silo => silo.Services.AddSingleton(
+            services => Storages.Make(registers, contexts: new(services.GetService<IGrainContextAccessor>))),
+    });
 
     private sealed class LosingClient() : DelegatingRegisterClient(new MemoryCluster().Client())
     {

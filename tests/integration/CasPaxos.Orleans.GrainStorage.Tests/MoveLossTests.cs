@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -141,17 +142,14 @@ public sealed class MoveLossTests : IDisposable
     private static async Task<T> WithSubscriptionsAsync<T>(
         IGrainStorage storage, Func<IStreamSubscriptionManager, IGrainFactory, Task<T>> use)
     {
-        using var host = new HostBuilder().UseOrleans(silo => silo
-            .UseLocalhostClustering(FreePorts.Next(), gatewayPort: 0)
-            .AddStreaming()
-            .ConfigureServices(services => services.AddKeyedSingleton("PubSubStore", storage))).Build();
-        await host.StartAsync();
-        var result = await use(
-            host.Services.GetRequiredService<IStreamSubscriptionManagerAdmin>()
-                .GetStreamSubscriptionManager(StreamSubscriptionManagerType.ExplicitSubscribeOnly),
-            host.Services.GetRequiredService<IGrainFactory>());
-        await host.StopAsync();
-        return result;
+        await using var silo = await TestSilo.StartAsync(new()
+        {
+            Store = new TestStore.Given(),
+            Configure = builder => builder.AddStreaming().Services.AddKeyedSingleton("PubSubStore", storage),
+        });
+        var managers = silo.Get<IStreamSubscriptionManagerAdmin>();
+        return await use(
+            managers.GetStreamSubscriptionManager(StreamSubscriptionManagerType.ExplicitSubscribeOnly), silo.Client);
     }
 
     private static async Task AssertRefusedAsync(string reason, Func<Task> step) => Assert.Contains(

@@ -21,6 +21,7 @@ public sealed class MoveProofTests(ITestOutputHelper output)
     [Theory]
     [MemberData(nameof(Mutants))]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public async Task A_mutant_of_the_proof_is_caught(string name)
     {
         var parts = MutantCompiler.Build(MoveMutants.All.Single(mutant => mutant.Name == name), typeof(StorageParts));

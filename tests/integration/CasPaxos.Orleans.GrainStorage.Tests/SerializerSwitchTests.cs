@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Storage;
@@ -16,7 +17,7 @@ public sealed class SerializerSwitchTests(SharedDatabases databases)
     {
         SharedDatabases.Need();
         await using var cluster = await StorageCluster.StartAsync(databases.ConnectionStrings, 1, service: true);
-        var services = cluster.GetSiloServiceProvider(cluster.Silos[0].SiloAddress);
+        var services = cluster.Silo;
         var json = services.GetRequiredService<IGrainStorage>();
         var binary = CasPaxosGrainStorageFactory.Create(
             services, "binary", new() { BinaryGrainTypes = { nameof(ListenerGrain) } });
@@ -50,7 +51,7 @@ public sealed class SerializerSwitchTests(SharedDatabases databases)
 
         async Task<byte[]> ReadStoredAsync(GrainId id) => ((Outcome.Applied)await services
             .GetRequiredService<IRegisterClient>()
-            .GetAsync(GrainStateKey.Of("grains", cluster.Options.ServiceId, id, "s").Register))
+            .GetAsync(GrainStateKey.Of("grains", cluster.ServiceId, id, "s").Register))
             .Current.Payload.ToArray();
     }
 
@@ -59,7 +60,7 @@ public sealed class SerializerSwitchTests(SharedDatabases databases)
     {
         SharedDatabases.Need();
         await using var cluster = await StorageCluster.StartAsync(databases.ConnectionStrings, 1, service: false);
-        var build = new BinaryBuild(services: cluster.GetSiloServiceProvider(cluster.Silos[0].SiloAddress));
+        var build = new BinaryBuild(services: cluster.Silo);
         var grains = Enumerable.Range(0, 4).Select(i => cluster.Client.GetGrain<IBankGrain>(i)).ToList();
         var state = (grains[0], (object)grains[1], (GrainReference)grains[2], new Holder<IBankGrain>(grains[3]));
 
@@ -76,7 +77,7 @@ public sealed class SerializerSwitchTests(SharedDatabases databases)
         SharedDatabases.Need();
         await using var cluster = await StorageCluster.StartAsync(
             databases.ConnectionStrings, 1, service: false, configure: options => options.ValueBytesMax = 8192);
-        var storage = cluster.GetSiloServiceProvider(cluster.Silos[0].SiloAddress).GetRequiredService<IGrainStorage>();
+        var storage = cluster.Silo.GetRequiredService<IGrainStorage>();
         var state = new GrainState<string>(new string('x', 8000));
         var grain = Storages.NewGrain();
         await storage.WriteStateAsync("s", grain, state);

@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
@@ -24,7 +25,7 @@ public interface IHotAndColdGrain : IGrainWithStringKey
 public sealed class SharedStateTests : IAsyncLifetime
 {
     private readonly RecordingLogger _log = new();
-    private IHost? _host;
+    private TestSilo _silo = null!;
 
     private List<string> Told =>
         [.. _log.Ids.Zip(_log.Messages).Where(one => one.First == 4018).Select(one => one.Second)];
@@ -72,7 +73,7 @@ public sealed class SharedStateTests : IAsyncLifetime
     public async Task Another_prefix_keeps_the_states_apart_and_other_names_or_grains_cause_no_event()
     {
         var grain = await StartAsync(coldPrefix: "cold");
-        var third = _host!.Services.GetRequiredKeyedService<IGrainStorage>("third");
+        var third = _silo.GetRequiredKeyedService<IGrainStorage>("third");
         var other = GrainId.Create(grain.GetGrainId().Type, IdSpan.Create("b"));
 
         await grain.WriteHotAsync("hot");
@@ -87,27 +88,20 @@ public sealed class SharedStateTests : IAsyncLifetime
 
     public async ValueTask DisposeAsync()
     {
-        await (_host?.StopAsync() ?? Task.CompletedTask);
-        _host?.Dispose();
+        await _silo.DisposeAsync();
         _log.Dispose();
     }
 
     private async Task<IHotAndColdGrain> StartAsync(string coldPrefix)
     {
-        var builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Logging.AddProvider(_log);
-        builder.Services.AddSingleton<IRegisterClient>(new MemoryCluster().Client());
-        builder.UseOrleans(silo =>
+        _silo = await TestSilo.StartAsync(new()
         {
-            silo.UseLocalhostClustering(FreePorts.Next(), gatewayPort: 0);
-            foreach (var (name, prefix) in new[] { ("hot", "grains"), ("cold", coldPrefix), ("third", "grains") })
-            {
-                silo.AddCasPaxosGrainStorage(
-                    name, options => (options.KeyPrefix, options.Timeout) = (prefix, Storages.Ample));
-            }
+            Store = new TestStore.Memory(),
+            Log = _log,
+            Configure = silo => silo.AddCasPaxosGrainStorage("hot").AddCasPaxosGrainStorage("third")
+                .AddCasPaxosGrainStorage("cold", options => options.KeyPrefix = coldPrefix),
         });
-        await (_host = builder.Build()).StartAsync();
-        return _host.Services.GetRequiredService<IGrainFactory>().GetGrain<IHotAndColdGrain>("a");
+        return _silo.Client.GetGrain<IHotAndColdGrain>("a");
     }
 }
 

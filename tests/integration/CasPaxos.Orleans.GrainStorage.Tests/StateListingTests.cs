@@ -1,5 +1,6 @@
 using System.Text;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -226,7 +227,7 @@ public sealed class SiloListingTests(SharedDatabases databases)
     {
         SharedDatabases.Need();
         await using var cluster = await StorageCluster.StartAsync(databases.ConnectionStrings, 1, service: true);
-        var services = cluster.GetSiloServiceProvider(cluster.Silos[0].SiloAddress);
+        var services = cluster.Silo;
         var (lister, grain) = (services.GetRequiredService<IGrainStateLister>(), GrainId.Create("injected", "a"));
         await services.GetRequiredService<global::Orleans.Storage.IGrainStorage>()
             .WriteStateAsync("text", grain, Storages.NewState("stored"));

@@ -1,8 +1,8 @@
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Runtime.Hosting;
-using Orleans.TestingHost;
 
 namespace CasPaxos.Orleans.GrainStorage.Tests;
 
@@ -50,53 +50,51 @@ internal static class StorageCluster
     /// <param name="service">True for the register service; false for storages that use the databases directly.</param>
     /// <param name="serviceId">The service id; null for a new one.</param>
     /// <param name="configure">Changes the options of the storages.</param>
-    public static async Task<InProcessTestCluster> StartAsync(
+    public static Task<TestCluster> StartAsync(
         IReadOnlyList<string> databases,
-        short silos,
+        int silos,
         bool service,
         string? serviceId = null,
         Action<CasPaxosGrainStorageOptions>? configure = null)
     {
-        var builder = new InProcessTestClusterBuilder(silos);
-        builder.Options.ServiceId = serviceId ?? builder.Options.ServiceId;
-        builder.Options.ConfigureFileLogging = false;
-        builder.ConfigureSilo((_, silo) =>
+        return TestCluster.StartAsync(new()
         {
-            if (service)
-            {
-                silo.AddCasPaxos(options =>
-                {
-                    options.Timeout = options.AcceptorTimeout = Storages.Ample;
-                    foreach (var database in databases)
-                    {
-                        options.Slots.Add(new CasPaxosSlotOptions { ConnectionString = database });
-                    }
-                });
-            }
-
-            void Configure(CasPaxosGrainStorageOptions options)
-            {
-                foreach (var database in service ? [] : databases)
-                {
-                    options.ConnectionStrings.Add(database);
-                }
-
-                options.Timeout = Storages.Ample;
-                configure?.Invoke(options);
-            }
-
-            silo.AddCasPaxosGrainStorageAsDefault(Configure);
-            silo.AddCasPaxosGrainStorage("PubSubStore", Configure);
-            silo.AddMemoryStreams(ListenerGrain.Provider);
-            silo.UseTransactions();
-            silo.Services.AddGrainDirectory(SplitDirectory.Name, static (_, _) => new SplitDirectory());
+            Store = service ? new TestStore.Postgres(databases) : new TestStore.Given(),
+            Silos = silos,
+            ServiceId = serviceId ?? $"{Guid.NewGuid():N}",
+            ClusterId = $"{Guid.NewGuid():N}",
+            Configure = silo => silo
+                .AddCasPaxosGrainStorageAsDefault(Configure).AddCasPaxosGrainStorage("PubSubStore", Configure)
+                .AddMemoryStreams(ListenerGrain.Provider).UseTransactions()
+                .Services.AddGrainDirectory(SplitDirectory.Name, static (_, _) => new SplitDirectory()),
+            ConfigureClient = static _ => { },
         });
-        var cluster = builder.Build();
-        await cluster.DeployAsync();
-        return cluster;
+
+        void Configure(CasPaxosGrainStorageOptions options)
+        {
+            foreach (var database in service ? [] : databases)
+            {
+                options.ConnectionStrings.Add(database);
+            }
+
+            configure?.Invoke(options);
+        }
     }
 
-    /// <summary>The grains from the view of one silo.</summary>
-    public static IGrainFactory Grains(this InProcessTestCluster cluster, int silo) =>
-        cluster.GetSiloServiceProvider(cluster.Silos[silo].SiloAddress).GetRequiredService<IGrainFactory>();
+    /// <summary>Returns null if the grain is not active.</summary>
+    public static IGrainContext? FindActivation(this TestCluster cluster, IGrain grain)
+    {
+        var catalog = typeof(ISiloLifecycle).Assembly.GetType("Orleans.Runtime.ActivationDirectory")!;
+        return cluster.Silos
+            .SelectMany(silo => (IEnumerable<KeyValuePair<GrainId, IGrainContext>>)silo.GetRequiredService(catalog))
+            .FirstOrDefault(one => one.Key == grain.GetGrainId()).Value;
+    }
+
+    /// <summary>Ends the activation of a grain, if it has one.</summary>
+    public static Task DeactivateAsync(this TestCluster cluster, IGrain grain)
+    {
+        var activation = cluster.FindActivation(grain);
+        activation?.Deactivate(new(DeactivationReasonCode.ApplicationRequested, "A test asks for it."));
+        return activation?.Deactivated ?? Task.CompletedTask;
+    }
 }

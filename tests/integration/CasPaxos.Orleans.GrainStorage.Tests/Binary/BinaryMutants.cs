@@ -5,6 +5,7 @@ using Xunit.Sdk;
 namespace CasPaxos.Orleans.GrainStorage.Tests;
 
 [Trait("Category", "Slow")]
+[Trait("Category", "Release")]
 public sealed class BinaryMutants
 {
     private static readonly Mutant[] All =

@@ -6,6 +6,7 @@ namespace CasPaxos.Orleans.GrainStorage.Tests;
 /// <summary>A mutant may change static objects, which the other tests of this collection compare.</summary>
 [Collection(nameof(Initialized))]
 [Trait("Category", "Slow")]
+[Trait("Category", "Release")]
 public sealed class JsonMutants
 {
     private static readonly Mutant[] All =

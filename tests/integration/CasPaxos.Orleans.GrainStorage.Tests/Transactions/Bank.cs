@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using CasPaxos.Changes;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
@@ -44,7 +45,7 @@ internal sealed class Bank
         _primaries.TryAdd(cluster, (port, gateway));
         return StartAsync(new HostBuilder().UseOrleans(silo =>
         {
-            silo.UseLocalhostClustering(
+            silo.BeCheap().UseLocalhostClustering(
                 port, gateway, new IPEndPoint(IPAddress.Loopback, _primaries[cluster].Silo), nameof(Bank), cluster);
             silo.Configure<SiloMessagingOptions>(static options => options.ResponseTimeout = Never);
             silo.Configure<GrainCollectionOptions>(static options => options.DeactivationTimeout = Never / 3);

@@ -16,6 +16,7 @@ public sealed class DeathTests
 
     [Fact]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public async Task A_participant_that_does_not_ask_hangs()
     {
         var broken = StoryTests.Break(new Mutant(
@@ -31,6 +32,7 @@ public sealed class DeathTests
 
     [Fact]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public async Task A_coordinator_that_answers_every_question_aborts_a_healthy_transaction()
     {
         var broken = StoryTests.Break(new Mutant(

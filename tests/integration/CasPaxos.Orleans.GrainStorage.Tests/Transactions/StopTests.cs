@@ -18,6 +18,7 @@ public sealed class StopTests
 
     [Fact]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public async Task A_mutant_is_caught()
     {
         var broken = StoryTests.Break(new Mutant(

@@ -103,6 +103,7 @@ public sealed class StoryTests
     [Theory]
     [MemberData(nameof(Mutants))]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public async Task A_mutant_is_caught(string name)
     {
         var (mutant, failure, stories) = Broken.Single(one => one.Mutant.Name == name);

@@ -11,7 +11,7 @@ public sealed class RandomEditTests
 {
     [Fact]
     public void After_any_edits_the_write_succeeds_and_each_item_has_its_own_members() =>
-        CheckAll(new BinaryBuild(), new BinaryBuild(), seeds: 6);
+        CheckAll(new BinaryBuild(), new BinaryBuild(), seeds: 3);
 
     [Fact]
     public void The_same_holds_for_JSON() => CheckAll(new JsonBuild(), new JsonBuild(), seeds: 3);

@@ -20,6 +20,7 @@ public sealed class RaisedVersionTests
 
     [Fact]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public async Task The_mutant_that_trusts_an_upgrade_is_caught()
     {
         var mutant = new Mutant(

@@ -36,6 +36,7 @@ public sealed class VersionSimulationTests
 
     [Theory]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     [MemberData(nameof(Mutants))]
     public async Task The_mutant_is_caught(string name)
     {
