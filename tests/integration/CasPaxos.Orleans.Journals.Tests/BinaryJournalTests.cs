@@ -22,20 +22,16 @@ public sealed class BinaryJournalTests
 
         foreach (var format in (string[])[firstFormat, Binary, Binary])
         {
-            using var silo = JournalSilos.BuildSilo(builder => builder
+            await using var silo = await JournalSilos.StartSiloAsync(registers, builder => builder
                 .AddCasPaxosJournalStorage(static options => options.CompactionBytes = 4096)
-                .Configure<JournaledStateManagerOptions>(options => options.JournalFormatKey = format)
-                .Services.AddSingleton(registers));
-            await silo.StartAsync();
-            var shelf = silo.Grains().GetGrain<IShelfGrain>("binary");
+                .Configure<JournaledStateManagerOptions>(options => options.JournalFormatKey = format));
+            var shelf = silo.Client.GetGrain<IShelfGrain>("binary");
             Assert.Equal(expected, await shelf.AllAsync());
             for (var count = 0; count < 20; count++)
             {
                 var name = $"{expected.Count}";
                 await shelf.PutAsync(name, expected[name] = $"\0\n\u00ff{new string('\0', 500)}");
             }
-
-            await silo.StopAsync();
         }
 
         var journal = Assert.Single(await new LogClient(registers).ListAsync("orleans/journals/").ToListAsync());

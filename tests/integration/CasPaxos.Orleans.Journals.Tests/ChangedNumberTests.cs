@@ -28,11 +28,9 @@ public sealed class ChangedNumberTests
     {
         var registers = new RegisterClient(
             Configuration.Majority(Guid.NewGuid(), epoch: 1, [Guid.NewGuid()]), [new MemoryAcceptor()]);
-        using var silo = JournalSilos.BuildSilo(silo => silo
+        await using var silo = await JournalSilos.StartSiloAsync(registers, silo => silo
             .AddCasPaxosLogConsistencyProviderAsDefault(options => options.Configure<Serializer>(
-                (journal, binary) => journal.GrainStorageSerializer = new OrleansGrainStorageSerializer(binary)))
-            .Services.AddSingleton<IRegisterClient>(registers));
-        await silo.StartAsync();
+                (journal, binary) => journal.GrainStorageSerializer = new OrleansGrainStorageSerializer(binary))));
         var serializer = new OrleansGrainStorageSerializer(silo.Services.GetRequiredService<Serializer>());
         var former = new EventRecords(serializer);
         var (price, sum) = (former.OfEvent(new FormerTill { Sum = 19.99 }), new FormerTill { Sum = 0.1 + 0.2 });
@@ -50,11 +48,10 @@ public sealed class ChangedNumberTests
         // Views read their events with this.
         var provider = (EventProvider)silo.Services.GetRequiredService<ILogViewAdaptorFactory>();
         Assert.Equal(19.99m, provider.Records.ReadEvent<Till>(price).Sum);
-        await silo.StopAsync();
 
         async Task<(ITillGrain, Log)> StoreAsync(params ReadOnlyMemory<byte>[] records)
         {
-            var grain = silo.Grains().GetGrain<ITillGrain>(JournalSilos.NewKey());
+            var grain = silo.Client.GetGrain<ITillGrain>(JournalSilos.NewKey());
             var log = new LogClient(registers).GetLog(GrainLogNames.EventsOf("s", grain.GetGrainId()));
             await log.AppendAsync(new LogBatch(records));
             return (grain, log);

@@ -5,6 +5,7 @@ using System.Net;
 using CasPaxos.Logs.Tests.Logs;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Jobs;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
@@ -49,10 +50,9 @@ public sealed class GivenUpJobTests : IDisposable
     [Fact]
     public async Task A_poisoned_shard_is_reported_also_after_a_restart_and_runs_when_it_is_resumed()
     {
-        using (var first = await StartAsync(static (_, _) => DateTimeOffset.UtcNow.AddSeconds(0.1)))
+        await using (var first = await StartAsync(static (_, _) => DateTimeOffset.UtcNow.AddSeconds(0.1)))
         {
             await ScheduleAsync(first, "pay");
-            await first.StopAsync();
         }
 
         // The next silo is the successor of this owner, which is the fourth that has died.
@@ -63,13 +63,12 @@ public sealed class GivenUpJobTests : IDisposable
             ["DurableJobsAdoptedCount"] = "3",
         });
         _chores.Fail = false;
-        using (var second = await StartAsync())
+        await using (var second = await StartAsync())
         {
             await ReportedAsync(second, poisoned: 1, failed: 0);
-            await second.StopAsync();
         }
 
-        using var third = await StartAsync();
+        await using var third = await StartAsync();
         await ReportedAsync(third, poisoned: 1, failed: 0);
         Assert.Equal((2, 0), (_log.Ids.Count(id => id == 4960), _chores.Done.Count));
 
@@ -77,7 +76,6 @@ public sealed class GivenUpJobTests : IDisposable
 
         await Eventually.HoldsAsync(() => Task.FromResult(_chores.Done.Contains("pay")));
         await ReportedAsync(third, poisoned: 0, failed: 0);
-        await third.StopAsync();
     }
 
     [Theory]
@@ -86,7 +84,7 @@ public sealed class GivenUpJobTests : IDisposable
     [Trait("Category", "Slow")]
     public async Task Jobs_without_retries_are_reported_until_they_are_cancelled_or_resumed(bool policyThrows)
     {
-        using var silo = await StartAsync((attempt, _) => attempt.DequeueCount < 2 ? DateTimeOffset.UtcNow
+        await using var silo = await StartAsync((attempt, _) => attempt.DequeueCount < 2 ? DateTimeOffset.UtcNow
             : policyThrows ? throw new FormatException()
             : null);
         var cancelled = await ScheduleAsync(silo, "cancelled");
@@ -105,7 +103,6 @@ public sealed class GivenUpJobTests : IDisposable
         await ReportedAsync(silo, poisoned: 0, failed: 0);
         Assert.Equal(["resumed"], _chores.Done);
         Assert.Equal(shard.Owner, (await ShardAsync()).Owner);
-        await silo.StopAsync();
     }
 
     [Fact]
@@ -123,14 +120,14 @@ public sealed class GivenUpJobTests : IDisposable
 
     public void Dispose() => _log.Dispose();
 
-    private static Task<DurableJob> ScheduleAsync(IHost silo, string name) =>
+    private static Task<DurableJob> ScheduleAsync(TestSilo silo, string name) =>
         silo.Services.GetRequiredService<ILocalDurableJobManager>().ScheduleJobAsync(
             new() { Target = GrainId.Create("chore", name), JobName = name, DueTime = DateTimeOffset.UtcNow }, default);
 
     private async Task<StoredShard> ShardAsync() =>
         (await new ShardCatalog(Logs).ListAsync(default).SingleAsync()).Shard;
 
-    private async Task ReportedAsync(IHost silo, int poisoned, int failed)
+    private async Task ReportedAsync(TestSilo silo, int poisoned, int failed)
     {
         var jobs = silo.Services.GetRequiredService<JobRunner>();
         await Eventually.ReachedAsync(
@@ -144,24 +141,25 @@ public sealed class GivenUpJobTests : IDisposable
         Assert.True(poisoned + failed == 0 || health.Status == HealthStatus.Degraded, health.Description);
     }
 
-    private int Measure(IHost silo, string name) =>
+    private int Measure(TestSilo silo, string name) =>
         (int)HostMetrics.Observe($"caspaxos.durable_jobs.{name}", silo.Services)
             .Single(one => _storage.Equals(one["storage"])).Value;
 
-    private Task<IHost> StartAsync(Func<IJobRunContext, Exception, DateTimeOffset?>? policy = null) => new HostBuilder()
-        .UseOrleans(silo =>
+    private Task<TestSilo> StartAsync(Func<IJobRunContext, Exception, DateTimeOffset?>? policy = null) =>
+        TestSilo.StartAsync(new() { Store = new TestStore.Custom(), Configure = silo => Configure(silo, policy) });
+
+    private void Configure(ISiloBuilder silo, Func<IJobRunContext, Exception, DateTimeOffset?>? policy)
+    {
+        silo.UseLocalhostClustering(_port, gatewayPort: 0, serviceId: "s")
+            .AddCasPaxosJournalStorage().AddCasPaxosJournalStorage(_storage).UseJournaledDurableJobs();
+        silo.Services.AddSingleton<IRegisterClient>(_registers).AddSingleton(_chores)
+            .AddSingleton<ILoggerProvider>(_log).AddHealthChecks().AddCasPaxos();
+        silo.Services.PostConfigure<DurableJobsOptions>(options =>
         {
-            silo.UseLocalhostClustering(_port, gatewayPort: 0, serviceId: "s")
-                .AddCasPaxosJournalStorage().AddCasPaxosJournalStorage(_storage).UseJournaledDurableJobs();
-            silo.Services.AddSingleton<IRegisterClient>(_registers).AddSingleton(_chores)
-                .AddSingleton<ILoggerProvider>(_log).AddHealthChecks().AddCasPaxos();
-            silo.Services.PostConfigure<DurableJobsOptions>(options =>
-            {
-                options.ActiveProviderName = _storage;
-                options.ShardDuration = TimeSpan.FromDays(36_500); // So that the test never meets its end.
-                options.ShardCheckInterval = TimeSpan.FromHours(1);
-                options.ShouldRetry = policy ?? options.ShouldRetry;
-            });
-        })
-        .StartAsync();
+            options.ActiveProviderName = _storage;
+            options.ShardDuration = TimeSpan.FromDays(36_500); // So that the test never meets its end.
+            options.ShardCheckInterval = TimeSpan.FromHours(1);
+            options.ShouldRetry = policy ?? options.ShouldRetry;
+        });
+    }
 }

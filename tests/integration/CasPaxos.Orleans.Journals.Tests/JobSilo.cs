@@ -3,6 +3,7 @@
 using System.Collections.Concurrent;
 using CasPaxos.Changes;
 using CasPaxos.Logs.Formats;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
@@ -20,21 +21,20 @@ internal sealed class JobSilo(IRegisterClient registers, string cluster)
     private readonly TaskCompletionSource _paused = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _resumed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile LogState? _pausesAtTakeoverOf;
-    private IHost? _host;
+    private TestSilo _silo = null!;
 
     /// <summary>The jobs that have run. If it is null, jobs fail and are tried again every second.</summary>
     public ConcurrentQueue<string>? Done { get; init; }
 
     public ErrorLog Log { get; } = new();
 
-    private ILocalDurableJobManager Jobs => _host!.Services.GetRequiredService<ILocalDurableJobManager>();
+    private ILocalDurableJobManager Jobs => _silo.Get<ILocalDurableJobManager>();
 
     public async Task<JobSilo> StartAsync()
     {
-        _host = JournalSilos.BuildSilo(silo =>
+        _silo = await JournalSilos.StartSiloAsync(this, silo =>
         {
-            silo.Services.AddSingleton<IRegisterClient>(this).AddSingleton(_ => Done!)
-                .AddSingleton<ILoggerProvider>(Log);
+            silo.Services.AddSingleton(_ => Done!).AddSingleton<ILoggerProvider>(Log);
             silo.Configure<ClusterOptions>(ids => ids.ClusterId = cluster);
             silo.UseCasPaxosDurableJobs().Configure<DurableJobsOptions>(options =>
             {
@@ -42,14 +42,13 @@ internal sealed class JobSilo(IRegisterClient registers, string cluster)
                 options.ShouldRetry = (_, _) => DateTimeOffset.UtcNow.AddSeconds(1);
             });
         });
-        await _host.StartAsync();
         return this;
     }
 
     public Task<DurableJob> ScheduleAsync(string name, bool isDue = false) => Jobs.ScheduleJobAsync(
         new()
         {
-            Target = _host!.Grains().GetGrain<IErrandGrain>("errands").GetGrainId(),
+            Target = _silo.Client.GetGrain<IErrandGrain>("errands").GetGrainId(),
             JobName = name,
             DueTime = DateTimeOffset.UtcNow.AddDays(isDue ? 0 : 1),
         },
@@ -88,8 +87,7 @@ internal sealed class JobSilo(IRegisterClient registers, string cluster)
     public async ValueTask DisposeAsync()
     {
         Resume();
-        using var host = Interlocked.Exchange(ref _host, null);
-        await (host?.StopAsync() ?? Task.CompletedTask);
+        await _silo.DisposeAsync();
     }
 
     public override async Task<Outcome> ExecuteAsync(

@@ -2,6 +2,7 @@
 
 using System.Collections.Concurrent;
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
@@ -33,11 +34,11 @@ public sealed class JournalHostingTests
     [Fact]
     public async Task A_silo_without_registers_or_with_wrong_settings_does_not_start()
     {
-        using var silo = JournalSilos.BuildSilo(silo => silo
+        var start = JournalSilos.StartSiloAsync(registers: null, silo => silo
             .AddCasPaxosLogConsistencyProvider("events", options => options.SnapshotEvents = -1)
             .UseCasPaxosDurableJobs(options => options.CompactionBytes = 0));
 
-        var refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(() => silo.StartAsync());
+        var refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(() => start);
 
         Assert.All(
             ["SnapshotEvents", "CompactionBytes", "no register service"],
@@ -47,13 +48,13 @@ public sealed class JournalHostingTests
     [Fact]
     public async Task A_silo_with_wrong_settings_for_trimming_does_not_start()
     {
-        using var silo = JournalSilos.BuildSilo(silo => silo.AddCasPaxosLogConsistencyProviderAsDefault(options =>
+        var start = JournalSilos.StartSiloAsync(null, silo => silo.AddCasPaxosLogConsistencyProviderAsDefault(options =>
         {
             (options.KeepEvents, options.KeepEventsFor, options.SnapshotEvents) = (0, TimeSpan.FromSeconds(30), 0);
             options.FormerSerializers.Add(" ");
         }));
 
-        var refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(() => silo.StartAsync());
+        var refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(() => start);
 
         Assert.All(
             ["0 is below 1", "00:00:30 is outside 00:01:00", "a trim needs one", "FormerSerializers"],
@@ -66,39 +67,29 @@ public sealed class JournalHostingTests
     {
         Skip.For(PostgresBinaries.SkipReason);
         await using var postgres = await PostgresTestCluster.StartAsync();
-        using (var first = await StartAsync(done: null))
+        await using (var first = await StartAsync(done: null))
         {
             await first.Tally("t", "Default").AddAsync(Tallies.Range(0, 3000));
-            await first.Grains().GetGrain<IShelfGrain>("s").PutAsync("name", "value");
-            await first.Grains().GetGrain<IErrandGrain>("e").ScheduleAsync("job", DateTimeOffset.UtcNow);
+            await first.Client.GetGrain<IShelfGrain>("s").PutAsync("name", "value");
+            await first.Client.GetGrain<IErrandGrain>("e").ScheduleAsync("job", DateTimeOffset.UtcNow);
             var registers = new RegisterClient(postgres.Cluster.Configuration, postgres.Cluster.Acceptors);
             await JournalSilos.SnapshotAsync(JournalSilos.LogOf(registers, first.Tally("t", "Default")), 3000);
-            await first.StopAsync();
         }
 
         await postgres.Servers[1].KillAsync();
         var done = new ConcurrentQueue<string>();
-        using var second = await StartAsync(done);
+        await using var second = await StartAsync(done);
 
         var seen = await second.Tally("t", "Default").LookAsync();
         Assert.Equal((3000, 0), (seen.Version, seen.Applied));
         Assert.Equal([5, 6], await second.Tally("t", "Default").RetrieveAsync(5, 7));
-        Assert.Equal("value", (await second.Grains().GetGrain<IShelfGrain>("s").AllAsync())["name"]);
+        Assert.Equal("value", (await second.Client.GetGrain<IShelfGrain>("s").AllAsync())["name"]);
         await Eventually.HoldsAsync(() => Task.FromResult(done.Contains("job")));
-        await second.StopAsync();
 
-        async Task<IHost> StartAsync(ConcurrentQueue<string>? done)
-        {
-            var host = JournalSilos.BuildSilo(silo =>
-            {
-                silo.AddCasPaxosLogConsistencyProviderAsDefault(options => Use(options)).UseCasPaxosDurableJobs(Use);
-                silo.Configure<DurableJobsOptions>(
-                    options => options.ShouldRetry = (_, _) => DateTimeOffset.UtcNow.AddSeconds(1));
-                silo.Services.AddSingleton(_ => done!);
-            });
-            await host.StartAsync();
-            return host;
-        }
+        Task<TestSilo> StartAsync(ConcurrentQueue<string>? done) => JournalSilos.StartSiloAsync(null, silo => silo
+            .AddCasPaxosLogConsistencyProviderAsDefault(options => Use(options)).UseCasPaxosDurableJobs(Use)
+            .Configure<DurableJobsOptions>(jobs => jobs.ShouldRetry = (_, _) => DateTimeOffset.UtcNow.AddSeconds(1))
+            .Services.AddSingleton(_ => done!));
 
         void Use(DirectRegisterOptions options) =>
             postgres.ConnectionStrings.ToList().ForEach(options.ConnectionStrings.Add);

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text.Json;
 using CasPaxos.Acceptors;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Testing;
@@ -27,17 +28,15 @@ public sealed class JournalSilos : IAsyncLifetime
     {
         Link = new FaultyLink(_store);
         Registers = new RegisterClient(_configuration, [_store]);
-        First = Build(new RegisterClient(_configuration, [Link]));
-        Second = Build(Registers);
     }
 
     public FaultyLink Link { get; }
 
     public RegisterClient Registers { get; }
 
-    public IHost First { get; }
+    public TestSilo First { get; private set; } = null!;
 
-    public IHost Second { get; }
+    public TestSilo Second { get; private set; } = null!;
 
     /// <summary>The messages that the providers have logged.</summary>
     public ConcurrentQueue<string> Logged { get; } = [];
@@ -51,6 +50,10 @@ public sealed class JournalSilos : IAsyncLifetime
         .UseOrleans(silo => configure(silo.UseLocalhostClustering(FreePorts.Next(), gatewayPort: 0, serviceId: "s")))
         .Build();
 
+    /// <summary>Starts a cluster of one silo, with the service id that the tests expect in keys.</summary>
+    public static Task<TestSilo> StartSiloAsync(IRegisterClient? registers, Action<ISiloBuilder> configure) =>
+        TestSilo.StartAsync(new() { Store = new TestStore.Given(registers), ServiceId = "s", Configure = configure });
+
     public static Log LogOf(IRegisterClient registers, ITallyGrain grain) =>
         new LogClient(registers).GetLog(GrainLogNames.EventsOf("s", grain.GetGrainId()));
 
@@ -59,14 +62,16 @@ public sealed class JournalSilos : IAsyncLifetime
         async () => await log.GetStateAsync() is { } state ? await TryReadAsync(log, state) : null,
         snapshot => snapshot?.Index == index))!.Data.ToArray();
 
-    public async ValueTask InitializeAsync() =>
-        await Task.WhenAll(Task.Run(() => First.StartAsync()), Task.Run(() => Second.StartAsync()));
+    public async ValueTask InitializeAsync()
+    {
+        First = await StartAsync(new RegisterClient(_configuration, [Link]));
+        Second = await StartAsync(Registers);
+    }
 
     public async ValueTask DisposeAsync()
     {
-        await Task.WhenAll(First.StopAsync(), Second.StopAsync());
-        First.Dispose();
-        Second.Dispose();
+        await First.DisposeAsync();
+        await Second.DisposeAsync();
     }
 
     private static async Task<LogSnapshot?> TryReadAsync(Log log, LogState state)
@@ -81,10 +86,10 @@ public sealed class JournalSilos : IAsyncLifetime
         }
     }
 
-    private IHost Build(IRegisterClient registers) => BuildSilo(silo =>
+    private Task<TestSilo> StartAsync(IRegisterClient registers) => StartSiloAsync(registers, silo =>
     {
         var shortly = TimeSpan.FromSeconds(0.3);
-        silo.Services.AddSingleton(registers).AddSingleton<ILoggerProvider>(new Recorder(Logged));
+        silo.Services.AddSingleton<ILoggerProvider>(new Recorder(Logged));
         silo.AddCasPaxosGrainStorageAsDefault()
             .AddCasPaxosGrainStorage("binary", options => options.Configure<Serializer>(
                 (storage, binary) => storage.GrainStorageSerializer = new OrleansGrainStorageSerializer(binary)))

@@ -17,13 +17,13 @@ public sealed class JournalStorageTests(JournalSilos silos)
     [Fact]
     public async Task A_durable_dictionary_is_compacted_and_read_by_the_next_activation()
     {
-        var shelf = silos.First.Grains().GetGrain<IShelfGrain>(_id);
+        var shelf = silos.First.Client.GetGrain<IShelfGrain>(_id);
         for (var number = 0; number < 100; number++)
         {
             await shelf.PutAsync($"{number % 2}", $"value {number}");
         }
 
-        var read = await silos.Second.Grains().GetGrain<IShelfGrain>(_id).AllAsync();
+        var read = await silos.Second.Client.GetGrain<IShelfGrain>(_id).AllAsync();
 
         Assert.Equal(new() { ["0"] = "value 98", ["1"] = "value 99" }, read);
         var log = await new LogClient(silos.Registers).ListAsync("orleans/journals/s/Default/shelf/").SingleAsync();

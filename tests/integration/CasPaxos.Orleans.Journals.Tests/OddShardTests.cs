@@ -4,6 +4,7 @@ using System.Text;
 using CasPaxos.Changes;
 using CasPaxos.Logs.Tests.Logs;
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
@@ -29,7 +30,7 @@ public sealed class OddShardTests : IDisposable
     [Fact]
     public async Task A_due_time_at_either_end_of_the_range_is_refused_each_time_and_stores_nothing()
     {
-        using var silo = await StartAsync();
+        await using var silo = await StartAsync();
         var jobs = silo.Services.GetRequiredService<ILocalDurableJobManager>();
 
         foreach (var due in (DateTimeOffset[])[default, default, DateTimeOffset.MaxValue])
@@ -39,7 +40,6 @@ public sealed class OddShardTests : IDisposable
         }
 
         Assert.Empty(await Logs.ListAsync(Folder).ToListAsync());
-        await silo.StopAsync();
     }
 
     [Fact]
@@ -48,12 +48,11 @@ public sealed class OddShardTests : IDisposable
         await StoreAsync("0001", "odd");
         await StoreAsync("2020", "later");
 
-        using var silo = await StartAsync();
+        await using var silo = await StartAsync();
 
         await Eventually.HoldsAsync(async () => !await Logs.ListAsync(Folder).AnyAsync());
         Assert.Equal(["later", "odd"], _chores.Done.Order());
         Assert.DoesNotContain(2840, _log.Ids);
-        await silo.StopAsync();
     }
 
     [Fact]
@@ -68,7 +67,7 @@ public sealed class OddShardTests : IDisposable
         await (await content.TakeOverAsync()).AppendAsync(MemoryLogs.Batch("json\0No record.\n"));
         await StoreAsync("2020", "later");
 
-        using var silo = await StartAsync();
+        await using var silo = await StartAsync();
 
         await Eventually.HoldsAsync(() => Task.FromResult(_chores.Done.Contains("later")));
         await HealthAsync(silo, warns: true);
@@ -82,12 +81,11 @@ public sealed class OddShardTests : IDisposable
 
         await Eventually.HoldsAsync(() => Task.FromResult(_chores.Done.Count == 4));
         await HealthAsync(silo, warns: false);
-        await silo.StopAsync();
     }
 
     public void Dispose() => _log.Dispose();
 
-    private static Task<HealthReportEntry> HealthAsync(IHost silo, bool warns) => Eventually.ReachedAsync(
+    private static Task<HealthReportEntry> HealthAsync(TestSilo silo, bool warns) => Eventually.ReachedAsync(
         async () => (await silo.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync())
             .Entries["caspaxos-ready"],
         entry => entry.Description!.Contains(Warning) == warns && (!warns || entry.Status == HealthStatus.Degraded));
@@ -122,17 +120,13 @@ public sealed class OddShardTests : IDisposable
         return log;
     }
 
-    private Task<IHost> StartAsync() => new HostBuilder()
-        .UseOrleans(silo =>
+    private Task<TestSilo> StartAsync() => JournalSilos.StartSiloAsync(_registers, silo =>
+    {
+        silo.Services.AddSingleton(_chores).AddSingleton<ILoggerProvider>(_log).AddHealthChecks().AddCasPaxos();
+        silo.UseCasPaxosDurableJobs().Configure<DurableJobsOptions>(options =>
         {
-            silo.UseLocalhostClustering(FreePorts.Next(), gatewayPort: 0, serviceId: "s").UseCasPaxosDurableJobs();
-            silo.Services.AddSingleton<IRegisterClient>(_registers).AddSingleton(_chores)
-                .AddSingleton<ILoggerProvider>(_log).AddHealthChecks().AddCasPaxos();
-            silo.Configure<DurableJobsOptions>(options =>
-            {
-                options.ShardCheckInterval = TimeSpan.FromHours(1);
-                options.ShardClaimRampUpDuration = TimeSpan.Zero;
-            });
-        })
-        .StartAsync();
+            options.ShardCheckInterval = TimeSpan.FromHours(1);
+            options.ShardClaimRampUpDuration = TimeSpan.Zero;
+        });
+    });
 }

@@ -1,5 +1,6 @@
 using CasPaxos.Orleans.Forgetting;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Maintenance;
@@ -174,30 +175,21 @@ public sealed class TakeoverTests(JournalSilos silos)
         await StoredByAsync("StateStorage", "Lenient");
         var members = Configuration.Majority(Guid.NewGuid(), epoch: 1, [Guid.NewGuid()]);
         var store = new MemoryAcceptor(members.Incarnations[0], members);
-        using (var prepared = await StartAsync(MovePhase.Prepare))
-        {
-            await prepared.StopAsync();
-        }
+        await (await StartAsync(MovePhase.Prepare)).DisposeAsync();
 
-        using var moving = await StartAsync(MovePhase.Move);
+        await using var moving = await StartAsync(MovePhase.Move);
 
         Assert.Equal([0, 1, 2], (await moving.Tally(_key, "Lenient").LookAsync()).Numbers);
-        await moving.StopAsync();
 
-        async Task<IHost> StartAsync(MovePhase phase)
-        {
-            var host = JournalSilos.BuildSilo(silo => silo
+        Task<TestSilo> StartAsync(MovePhase phase) =>
+            JournalSilos.StartSiloAsync(new RegisterClient(members, [store]), silo => silo
                 .AddCasPaxosLogConsistencyProvider(nameof(JournalSilos.Providers))
                 .AddCasPaxosGrainStorage("lenient", options =>
                 {
                     (options.MoveFrom, options.MovePhase) = ("old", phase);
                     options.GrainStorageSerializer = new JournalSilos.LenientSerializer();
                 })
-                .Services.AddSingleton<IRegisterClient>(new RegisterClient(members, [store]))
-                .AddKeyedSingleton("old", silos.First.Services.GetRequiredKeyedService<IGrainStorage>("lenient")));
-            await host.StartAsync();
-            return host;
-        }
+                .Services.AddKeyedSingleton("old", silos.First.GetRequiredKeyedService<IGrainStorage>("lenient")));
     }
 
     private Task StoreAsync(List<Counted> events) => silos.First.Services.GetRequiredService<IGrainStorage>()

@@ -1,5 +1,6 @@
 #pragma warning disable ORLEANSEXP005 // Orleans marks its journaling as experimental.
 
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -239,8 +240,8 @@ internal static class Tallies
 {
     public static IGrainFactory Grains(this IHost silo) => silo.Services.GetRequiredService<IGrainFactory>();
 
-    public static ITallyGrain Tally(this IHost silo, string key, string kind = "Json") =>
-        silo.Grains().GetGrain<ITallyGrain>(key, $"{typeof(Tallies).Namespace}.{kind}TallyGrain");
+    public static ITallyGrain Tally(this TestSilo silo, string key, string kind = "Json") =>
+        silo.Client.GetGrain<ITallyGrain>(key, $"{typeof(Tallies).Namespace}.{kind}TallyGrain");
 
     /// <summary>Returns what a new activation shows.</summary>
     public static async Task<Seen> ReactivateAsync(this ITallyGrain grain)

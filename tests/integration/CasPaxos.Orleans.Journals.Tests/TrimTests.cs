@@ -111,7 +111,9 @@ public sealed class TrimTests(JournalSilos silos)
 
         Assert.Equal(Range(0, 400), (await Second.LookAsync()).Numbers);
         Assert.Equal(Range(190, 210), await Second.RetrieveAsync(190, 400));
-        Assert.Contains(silos.Logged, line => line.StartsWith("4882 ", StringComparison.Ordinal) && Names(line));
+
+        // A silo logs it once for each class of states, so the event may name the log of another test.
+        Assert.Contains(silos.Logged, static line => line.StartsWith("4882 ", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -279,8 +281,6 @@ public sealed class TrimTests(JournalSilos silos)
 
     private static byte[] Sample() => File.ReadAllBytes(
         Checkout.PathOf("tests/integration/CasPaxos.Migration.Tests/Samples/events-format-2/snapshot"));
-
-    private bool Names(string line) => line.Contains(_key, StringComparison.Ordinal);
 
     private async Task TrimAsync(int events)
     {

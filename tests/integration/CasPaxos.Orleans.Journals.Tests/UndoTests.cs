@@ -3,6 +3,7 @@
 using System.Collections.Concurrent;
 using CasPaxos.Logs.Tests.Backups;
 using CasPaxos.Logs.Tests.Logs;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
@@ -40,8 +41,8 @@ public sealed class UndoTests(JournalSilos silos)
     public async Task An_active_durable_collection_fails_one_write_and_then_continues_from_the_file()
     {
         var registers = new MemoryLogs().Registers;
-        using var silo = await StartAsync(registers, done: []);
-        var shelf = silo.Grains().GetGrain<IShelfGrain>(_key);
+        await using var silo = await StartAsync(registers, done: []);
+        var shelf = silo.Client.GetGrain<IShelfGrain>(_key);
         await shelf.PutAsync("kept", "1");
         var undo = await Undo.PrepareAsync(registers, "orleans/journals/");
         await shelf.PutAsync("undone", "2");
@@ -51,29 +52,26 @@ public sealed class UndoTests(JournalSilos silos)
         await Eventually.HoldsAsync(async () => await Record.ExceptionAsync(() => shelf.PutAsync("new", "4")) is null);
 
         Assert.Equal(["kept", "new"], (await shelf.AllAsync()).Keys.Order());
-        await silo.StopAsync();
     }
 
     [Fact]
     public async Task A_silo_goes_on_storing_jobs_after_an_import_has_replaced_their_shard()
     {
         var (registers, done) = (new MemoryLogs().Registers, new ConcurrentQueue<string>());
-        using (var first = await StartAsync(registers, done: null))
+        await using (var first = await StartAsync(registers, done: null))
         {
-            var (errands, due) = (first.Grains().GetGrain<IErrandGrain>(_key), DateTimeOffset.UtcNow);
+            var (errands, due) = (first.Client.GetGrain<IErrandGrain>(_key), DateTimeOffset.UtcNow);
             await errands.ScheduleAsync("before the backup", due);
             var undo = await Undo.PrepareAsync(registers, "orleans/journals/");
             await errands.ScheduleAsync("before the import", due);
             await Eventually.HoldsAsync(async () => await undo.ImportAsync() == "1 Overwritten");
 
             await errands.ScheduleAsync("after the import", due);
-            await first.StopAsync();
         }
 
-        using var second = await StartAsync(registers, done);
+        await using var second = await StartAsync(registers, done);
         await Eventually.HoldsAsync(
             () => Task.FromResult(done.Contains("before the backup") && done.Contains("after the import")));
-        await second.StopAsync();
     }
 
     [Theory]
@@ -84,46 +82,37 @@ public sealed class UndoTests(JournalSilos silos)
         var registers = new MemoryLogs().Registers;
         Undo undo;
         DurableJob job;
-        using (var first = await StartAsync(registers, done: null))
+        await using (var first = await StartAsync(registers, done: null))
         {
             var request = new ScheduleJobRequest
             {
-                Target = first.Grains().GetGrain<IErrandGrain>(_key).GetGrainId(),
+                Target = first.Client.GetGrain<IErrandGrain>(_key).GetGrainId(),
                 JobName = "pending",
                 DueTime = DateTimeOffset.UtcNow,
             };
             job = await Jobs(first).ScheduleJobAsync(request, default);
             undo = await Undo.PrepareAsync(registers, "orleans/journals/");
-            await first.StopAsync();
         }
 
         // Nothing makes this silo look for shards again, so only its own next write can meet the import.
-        using var second = await StartAsync(new LateAnswers(registers, delayMax), done: null);
+        await using var second = await StartAsync(new LateAnswers(registers, delayMax), done: null);
         var shard = await new LogClient(registers).ListAsync("orleans/journals/").SingleAsync();
         var log = new LogClient(registers).GetLog(shard.Name);
         await Eventually.HoldsAsync(async () => (await log.GetStateAsync())!.Version > shard.Version);
         await Eventually.HoldsAsync(async () => await undo.ImportAsync() == "1 Overwritten");
 
         Assert.True(await Jobs(second).CancelAsync(job, default));
-        await second.StopAsync();
 
-        static ILocalDurableJobManager Jobs(IHost silo) => silo.Services.GetRequiredService<ILocalDurableJobManager>();
+        static ILocalDurableJobManager Jobs(TestSilo silo) => silo.Get<ILocalDurableJobManager>();
     }
 
-    private static async Task<IHost> StartAsync(IRegisterClient registers, ConcurrentQueue<string>? done)
-    {
-        var host = JournalSilos.BuildSilo(silo =>
-        {
-            silo.Services.AddSingleton(registers).AddSingleton(_ => done!);
-            silo.UseCasPaxosDurableJobs().Configure<DurableJobsOptions>(options =>
+    private static Task<TestSilo> StartAsync(IRegisterClient registers, ConcurrentQueue<string>? done) =>
+        JournalSilos.StartSiloAsync(registers, silo => silo.UseCasPaxosDurableJobs()
+            .Configure<DurableJobsOptions>(options =>
             {
                 options.ShardDuration = TimeSpan.FromDays(30); // So that the test seldom meets its end.
                 options.ShouldRetry = (_, _) => DateTimeOffset.UtcNow.AddSeconds(1);
-            });
-        });
-        await host.StartAsync();
-        return host;
-    }
+            }).Services.AddSingleton(_ => done!));
 
     /// <summary>Mixes the steps of the shard's writer with Orleans' look at its owner.</summary>
     private sealed class LateAnswers(IRegisterClient inner, int millisecondsMax) : DelegatingRegisterClient(inner)

@@ -63,6 +63,7 @@ public sealed class OutboxSimulationTests(ITestOutputHelper output)
 
     [Theory]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     [MemberData(nameof(Names))]
     public void A_broken_rule_is_caught(string name)
     {

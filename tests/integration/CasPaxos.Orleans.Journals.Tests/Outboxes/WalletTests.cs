@@ -1,5 +1,6 @@
 using Bank.Messaging;
 using CasPaxos.Orleans.Admin;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -114,20 +115,21 @@ public sealed class WalletTests : IDisposable
     private async Task<Silo> StartAsync(Build build, bool losesAnswers = false, string data = "data")
     {
         var log = new RecordingLogger();
-        var host = new HostBuilder().UseOrleans(silo =>
+        var store = new TestStore.Sqlite(_folder.PathOf(data));
+        var spec = new ClusterSpec { Store = store, IsPatient = false, Log = log, Configure = Configure };
+        return new(await TestSilo.StartAsync(spec), log);
+
+        void Configure(ISiloBuilder silo)
         {
-            silo.UseCasPaxosLocalhostCluster(_folder.PathOf(data), FreePorts.Next(), gatewayPort: 0)
-                .Configure<ReminderOptions>(reminders => reminders.MinimumReminderPeriod = TimeSpan.FromSeconds(1))
-                .AddIncomingGrainCallFilter(call => losesAnswers ? LoseAnswerAsync(call) : call.Invoke())
-                .Services.AddSingleton<ILoggerProvider>(log);
+            silo.Configure<ReminderOptions>(reminders => reminders.MinimumReminderPeriod = TimeSpan.FromSeconds(1))
+                .AddIncomingGrainCallFilter(call => losesAnswers ? LoseAnswerAsync(call) : call.Invoke());
             if (build != Build.Old)
             {
                 silo.AddCasPaxosStateUpgrade<WalletV1, Wallet>(
                     old => new() { Balance = old.Balance },
                     build == Build.WithDowngrade ? wallet => new() { Balance = wallet.Balance } : null);
             }
-        });
-        return new(await host.StartAsync(), log);
+        }
     }
 
     private static async Task LoseAnswerAsync(IIncomingGrainCallContext call)
@@ -140,7 +142,7 @@ public sealed class WalletTests : IDisposable
         }
     }
 
-    private sealed record Silo(IHost Host, RecordingLogger Log) : IAsyncDisposable
+    private sealed record Silo(TestSilo Host, RecordingLogger Log) : IAsyncDisposable
     {
         /// <summary>While answers are lost, letters do not even reach this wallet.</summary>
         public const string Unreachable = "eve";
@@ -172,10 +174,6 @@ public sealed class WalletTests : IDisposable
             }
         }
 
-        public async ValueTask DisposeAsync()
-        {
-            await Host.StopAsync();
-            Host.Dispose();
-        }
+        public ValueTask DisposeAsync() => Host.DisposeAsync();
     }
 }

@@ -5,6 +5,7 @@ using CasPaxos.Changes;
 using CasPaxos.Orleans.EventSourcing;
 using CasPaxos.Orleans.Service;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Testing;
@@ -39,7 +40,7 @@ public sealed class RehearsedCluster : IAsyncLifetime
     public IHost Build(Action<ISiloBuilder>? change = null, string data = "unused") => new HostBuilder()
         .UseOrleans(silo =>
         {
-            silo.ConfigureEndpoints(IPAddress.Loopback, FreePorts.Next(), gatewayPort: 0)
+            silo.BeCheap().ConfigureEndpoints(IPAddress.Loopback, FreePorts.Next(), gatewayPort: 0)
                 .Configure<ClusterOptions>(ids => ids.ServiceId = "s")
                 .UseCasPaxosCluster(cluster =>
                 {
