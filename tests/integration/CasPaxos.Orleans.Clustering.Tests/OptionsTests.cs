@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Testing;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -143,21 +144,16 @@ public sealed class OptionsTests
         Assert.Equal(TimeSpan.FromSeconds(2), options.Timeout);
     }
 
-    internal static IHost Client(Dictionary<string, string?> configuration, Action<IClientBuilder> configure)
-    {
-        var builder = Host.CreateApplicationBuilder();
-        builder.Configuration.AddInMemoryCollection(configuration);
-        builder.Logging.ClearProviders();
-        builder.UseOrleansClient(configure);
-        return builder.Build();
-    }
+    internal static IHost Client(Dictionary<string, string?> configuration, Action<IClientBuilder> configure) =>
+        Create(configuration).UseOrleansClient(configure).Build();
 
-    internal static IHost Silo(Dictionary<string, string?> configuration, Action<ISiloBuilder> configure)
+    internal static IHost Silo(Dictionary<string, string?> configuration, Action<ISiloBuilder> configure) =>
+        Create(configuration).UseOrleans(silo => configure(silo.BeCheap())).Build();
+
+    private static HostApplicationBuilder Create(Dictionary<string, string?> configuration)
     {
-        var builder = Host.CreateApplicationBuilder();
+        var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Configuration.AddInMemoryCollection(configuration);
-        builder.Logging.ClearProviders();
-        builder.UseOrleans(configure);
-        return builder.Build();
+        return builder;
     }
 }

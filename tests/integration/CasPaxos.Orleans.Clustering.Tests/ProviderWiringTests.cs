@@ -54,13 +54,8 @@ public sealed class ProviderWiringTests
         await host.StopAsync();
     }
 
-    private static IHost Build(Action<ISiloBuilder> configure)
-    {
-        var builder = Host.CreateApplicationBuilder();
-        builder.Logging.ClearProviders();
-        builder.UseOrleans(silo => configure(silo.UseLocalhostClustering(FreePorts.Next(), FreePorts.Next())));
-        return builder.Build();
-    }
+    private static IHost Build(Action<ISiloBuilder> configure) =>
+        OptionsTests.Silo([], silo => configure(silo.UseLocalhostClustering(FreePorts.Next(), FreePorts.Next())));
 
     private sealed class Decorator(IRegisterClient inner) : DelegatingRegisterClient(inner);
 }

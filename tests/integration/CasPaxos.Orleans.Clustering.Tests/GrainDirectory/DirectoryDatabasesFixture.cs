@@ -1,5 +1,6 @@
 using System.Net;
 using CasPaxos.Orleans.Clustering.Tests;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
@@ -15,7 +16,7 @@ namespace CasPaxos.Orleans.GrainDirectory.Tests;
 public sealed class DirectoryDatabasesFixture : IAsyncLifetime
 {
     private PostgresTestCluster? _postgres;
-    private IHost? _silo;
+    private TestSilo? _silo;
 
     public PostgresTestCluster Postgres => _postgres!;
 
@@ -29,12 +30,7 @@ public sealed class DirectoryDatabasesFixture : IAsyncLifetime
 
     public async ValueTask DisposeAsync()
     {
-        if (_silo is not null)
-        {
-            await _silo.StopAsync();
-            _silo.Dispose();
-        }
-
+        await (_silo?.DisposeAsync() ?? default);
         if (_postgres is not null)
         {
             await _postgres.DisposeAsync();
@@ -103,21 +99,13 @@ internal static class Make
     };
 
     /// <summary>Starts a silo in this process, with both directories in registers.</summary>
-    public static async Task<IHost> SiloAsync(
-        PostgresTestCluster postgres, string cluster, bool passive, Action<ISiloBuilder>? more = null)
-    {
-        var builder = Host.CreateApplicationBuilder();
-        builder.Logging.ClearProviders();
-        builder.UseOrleans(silo =>
+    public static Task<TestSilo> SiloAsync(
+        PostgresTestCluster postgres, string cluster, bool passive, Action<ISiloBuilder>? more = null) =>
+        TestSilo.StartAsync(new()
         {
-            silo.ConfigureEndpoints(IPAddress.Loopback, FreePorts.Next(), FreePorts.Next());
-            Configure(silo, cluster, [.. postgres.ConnectionStrings], passive, slot: 0);
-            more?.Invoke(silo);
+            Store = new TestStore.Custom(),
+            Configure = (silo => Configure(silo, cluster, [.. postgres.ConnectionStrings], passive, slot: 0)) + more,
         });
-        var host = builder.Build();
-        await host.StartAsync();
-        return host;
-    }
 
     /// <summary>
     /// Puts membership and both directories into registers, either of the silo or of separate databases.

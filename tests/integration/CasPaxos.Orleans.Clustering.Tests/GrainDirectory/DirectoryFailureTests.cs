@@ -17,7 +17,7 @@ public sealed class DirectoryFailureTests(DirectoryDatabasesFixture databases)
         Make.Need();
         await using var postgres = await Make.PostgresAsync();
         await using var registers = Make.Registers(postgres);
-        using var silo = passive ? null : await Make.SiloAsync(postgres, Make.Name(), passive: false);
+        await using var silo = passive ? null : await Make.SiloAsync(postgres, Make.Name(), passive: false);
         var client = silo?.Services.GetRequiredService<IRegisterClient>() ?? registers;
         var cluster = Make.Name();
         var directory = Make.Directory(client, cluster);
@@ -42,10 +42,6 @@ public sealed class DirectoryFailureTests(DirectoryDatabasesFixture databases)
         var patient = Make.Directory(client, cluster, TimeSpan.FromSeconds(30));
         Assert.Equal(degraded, await patient.Lookup(degraded.GrainId));
         Assert.Equal(kept.GrainId, (await patient.Lookup(kept.GrainId))!.GrainId);
-        if (silo is not null)
-        {
-            await silo.StopAsync();
-        }
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Clustering.Tests;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -46,7 +47,7 @@ public sealed class DirectoryOptionsTests
     [Fact]
     public void A_silo_is_configured_by_the_type_of_its_providers()
     {
-        using var host = Silo(
+        using var host = OptionsTests.Silo(
             new()
             {
                 ["Orleans:GrainDirectory:Default:ProviderType"] = "CasPaxos",
@@ -69,7 +70,7 @@ public sealed class DirectoryOptionsTests
     [Fact]
     public void Options_may_need_services()
     {
-        using var host = Silo([], silo => silo
+        using var host = OptionsTests.Silo([], silo => silo
             .UseLocalhostClustering()
             .UseCasPaxosGrainDirectoryAsDefault(options => options.Configure<IConfiguration>(
                 (directory, configuration) => directory.ConnectionStrings.Add(configuration["database"] ?? "Host=c"))));
@@ -80,16 +81,7 @@ public sealed class DirectoryOptionsTests
 
     private static async Task<string> RefusedAsync(Action<ISiloBuilder> configure)
     {
-        using var host = Silo([], silo => configure(silo.UseLocalhostClustering()));
+        using var host = OptionsTests.Silo([], silo => configure(silo.UseLocalhostClustering()));
         return (await Assert.ThrowsAsync<OrleansConfigurationException>(() => host.StartAsync())).Message;
-    }
-
-    private static IHost Silo(Dictionary<string, string?> configuration, Action<ISiloBuilder> configure)
-    {
-        var builder = Host.CreateApplicationBuilder();
-        builder.Configuration.AddInMemoryCollection(configuration);
-        builder.Logging.ClearProviders();
-        builder.UseOrleans(configure);
-        return builder.Build();
     }
 }

@@ -16,7 +16,7 @@ public sealed class SiloTests(DirectoryDatabasesFixture databases)
     {
         Make.Need();
         var cluster = Make.Name();
-        using var silo = await Make.SiloAsync(databases.Postgres, cluster, passive, builder => builder.Services
+        await using var silo = await Make.SiloAsync(databases.Postgres, cluster, passive, own => own.Services
             .ConfigureAll<CasPaxosGrainDirectoryOptions>(Erase)
             .ConfigureAll<CasPaxosOptions>(options =>
             {
@@ -40,7 +40,6 @@ public sealed class SiloTests(DirectoryDatabasesFixture databases)
         await Eventually.HoldsAsync(async () => await RowsAsync(cluster) == 0);
         await Task.WhenAll(both.Select(grain => grain.WhereAsync()));
         Assert.NotEqual(0, await RowsAsync(cluster));
-        await silo.StopAsync();
 
         static void Erase(CasPaxosGrainDirectoryOptions options)
         {
@@ -56,13 +55,11 @@ public sealed class SiloTests(DirectoryDatabasesFixture databases)
     {
         Make.Need();
         var early = new EarlyLookup();
-        using var silo = await Make.SiloAsync(databases.Postgres, Make.Name(), passive, builder => builder.Services
-            .ConfigureAll<CasPaxosGrainDirectoryOptions>(options => options.Timeout = TimeSpan.FromSeconds(60))
+        await using var silo = await Make.SiloAsync(databases.Postgres, Make.Name(), passive, own => own.Services
             .AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(services => early.In(services)));
 
         Assert.False(early.WasReady);
         Assert.Null(await early.Asked);
-        await silo.StopAsync();
     }
 
     /// <summary>Counts the rows in all databases, with those of deleted registers.</summary>

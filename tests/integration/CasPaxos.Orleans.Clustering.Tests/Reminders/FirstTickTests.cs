@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Testing;
@@ -43,13 +44,12 @@ public sealed class FirstTickTests
 
     private readonly ConcurrentQueue<string> _ticks = [];
     private readonly ShiftedClock _clock = new();
-    private readonly RegisterClient _registers =
-        new(Configuration.Majority(Guid.NewGuid(), epoch: 1, [Guid.NewGuid()]), [new MemoryAcceptor()]);
+    private readonly RegisterClient _registers = new TestStore.Memory().Connect();
 
     [Fact]
     public async Task The_first_tick_comes_once_for_each_short_due_time_and_again_after_an_update()
     {
-        using var silo = await StartAsync();
+        await using var silo = await StartAsync();
         string[] names = ["0", "1", "2", "3", "5", "20", "300"];
 
         for (var round = 1; round <= 2; round++)
@@ -64,40 +64,37 @@ public sealed class FirstTickTests
         }
 
         Assert.Equal(names.Concat(names).Order(), _ticks.Order());
-        await silo.StopAsync();
     }
 
     [Fact]
     public async Task The_next_silo_delivers_only_the_first_ticks_that_are_still_owed()
     {
-        using (var first = await StartAsync())
+        await using (var first = await StartAsync())
         {
             await Planner(first).PlanAsync("done", TimeSpan.Zero, Day);
             await SettledAsync(first, ticks: 1);
             await Planner(first).PlanAsync("owed", TimeSpan.FromHours(1), Day);
             await Planner(first).PlanAsync("forgotten", TimeSpan.FromHours(1), Day);
             await Planner(first).ForgetAsync("forgotten");
-            await first.Services.GetRequiredService<IReminderTable>().UpsertRow(new()
+            await first.Get<IReminderTable>().UpsertRow(new()
             {
                 GrainId = Planner(first).GetGrainId(), ReminderName = "copied", StartAt = DateTime.UtcNow, Period = Day,
             });
-            await first.StopAsync();
         }
 
         _clock.Shift = TimeSpan.FromHours(2);
-        using var second = await StartAsync();
+        await using var second = await StartAsync();
 
         await SettledAsync(second, ticks: 2);
         Assert.Equal(["done", "owed"], _ticks);
-        await second.StopAsync();
     }
 
     [Fact]
     public async Task A_period_of_zero_changes_nothing_and_a_stored_one_can_be_replaced_and_unregistered()
     {
-        using var silo = await StartAsync();
+        await using var silo = await StartAsync();
         var grain = Planner(silo);
-        var table = silo.Services.GetRequiredService<IReminderTable>();
+        var table = silo.Get<IReminderTable>();
         await grain.PlanAsync("kept", Day, Day);
 
         await Assert.ThrowsAsync<ArgumentOutOfRangeException>(() => grain.PlanAsync("kept", Day, TimeSpan.Zero));
@@ -113,24 +110,21 @@ public sealed class FirstTickTests
         await grain.ForgetAsync("removed");
         await grain.PlanAsync("replaced", Day, Day);
         Assert.Equal(["kept", "replaced"], (await table.ReadRows(0, 0)).Reminders.Select(row => row.ReminderName));
-        await silo.StopAsync();
     }
 
-    private static IPlannerGrain Planner(IHost silo) =>
-        silo.Services.GetRequiredService<IGrainFactory>().GetGrain<IPlannerGrain>("g");
+    private static IPlannerGrain Planner(TestSilo silo) => silo.Client.GetGrain<IPlannerGrain>("g");
 
-    private Task SettledAsync(IHost silo, int ticks) => Eventually.HoldsAsync(
-        () => Task.FromResult(_ticks.Count >= ticks && silo.Services.GetRequiredService<FirstTicks>().IsEmpty));
+    private Task SettledAsync(TestSilo silo, int ticks) => Eventually.HoldsAsync(
+        () => Task.FromResult(_ticks.Count >= ticks && silo.Get<FirstTicks>().IsEmpty));
 
-    private Task<IHost> StartAsync() => new HostBuilder()
-        .UseOrleans(silo =>
-        {
-            silo.UseLocalhostClustering(FreePorts.Next(), gatewayPort: 0, serviceId: "s").UseCasPaxosReminders();
-            silo.Configure<ReminderOptions>(options => options.MinimumReminderPeriod = TimeSpan.Zero);
-            silo.Services.AddSingleton<IRegisterClient>(_registers).AddSingleton(_ticks)
-                .AddKeyedSingleton<TimeProvider>(ReminderTimeProviderNames.Reminders, _clock);
-        })
-        .StartAsync();
+    private Task<TestSilo> StartAsync() => TestSilo.StartAsync(new()
+    {
+        Store = new TestStore.Given(_registers),
+        ServiceId = "s",
+        Configure = silo => silo.UseCasPaxosReminders()
+            .Configure<ReminderOptions>(options => options.MinimumReminderPeriod = TimeSpan.Zero)
+            .Services.AddSingleton(_ticks).AddKeyedSingleton<TimeProvider>(ReminderTimeProviderNames.Reminders, _clock),
+    });
 
     private sealed class ShiftedClock : TimeProvider
     {

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using CasPaxos.Orleans.Clustering.Tests;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -55,55 +56,32 @@ public sealed class ReminderSiloTests(RegisterDatabases databases)
     {
         RegisterDatabases.Need();
         var (service, name) = (Make.Name(), Guid.NewGuid().ToString("n"));
-        using (var first = await StartAsync(databases.Postgres, service, passive))
+        await using (var first = await StartAsync(databases.Postgres, service, passive))
         {
-            var grain = first.Services.GetRequiredService<IGrainFactory>().GetGrain<IRemindedGrain>("g");
+            var grain = first.Client.GetGrain<IRemindedGrain>("g");
             await grain.RemindAsync(name);
             await grain.RemindAsync(name + "-forgotten");
             await UntilAsync(name, 1);
             await grain.ForgetAsync(name + "-forgotten");
-            await first.StopAsync();
         }
 
-        using var second = await StartAsync(databases.Postgres, service, passive);
-        var same = second.Services.GetRequiredService<IGrainFactory>().GetGrain<IRemindedGrain>("g");
+        await using var second = await StartAsync(databases.Postgres, service, passive);
+        var same = second.Client.GetGrain<IRemindedGrain>("g");
 
         Assert.Equal([name], await same.ListAsync());
         await same.RemindAsync(name);
         await UntilAsync(name, 2);
-        await second.StopAsync();
     }
 
-    private static async Task<IHost> StartAsync(PostgresTestCluster postgres, string service, bool passive)
-    {
-        var builder = Host.CreateApplicationBuilder();
-        builder.Logging.ClearProviders();
-        builder.UseOrleans(silo =>
+    private static Task<TestSilo> StartAsync(PostgresTestCluster postgres, string service, bool passive) =>
+        TestSilo.StartAsync(new()
         {
-            silo.ConfigureEndpoints(IPAddress.Loopback, FreePorts.Next(), FreePorts.Next());
-            silo.Configure<ClusterOptions>(cluster => cluster.ServiceId = cluster.ClusterId = service);
-            silo.UseCasPaxosClustering(options => Make.Databases(options, postgres.ConnectionStrings));
-            silo.Configure<ReminderOptions>(options => options.MinimumReminderPeriod = TimeSpan.FromSeconds(1));
-            if (passive)
-            {
-                silo.UseCasPaxosReminders(options => Make.Databases(options, postgres.ConnectionStrings));
-                return;
-            }
-
-            silo.UseCasPaxosReminders();
-            silo.AddCasPaxos(options =>
-            {
-                options.Slot = 0;
-                foreach (var database in postgres.ConnectionStrings)
-                {
-                    options.Slots.Add(new CasPaxosSlotOptions { ConnectionString = database });
-                }
-            });
+            Store = passive ? new TestStore.Given() : new TestStore.Postgres(postgres),
+            ServiceId = service,
+            Configure = silo => silo
+                .Configure<ReminderOptions>(options => options.MinimumReminderPeriod = TimeSpan.FromSeconds(1))
+                .UseCasPaxosReminders(options => Make.Databases(options, passive ? postgres.ConnectionStrings : [])),
         });
-        var host = builder.Build();
-        await host.StartAsync();
-        return host;
-    }
 
     private static Task UntilAsync(string name, int times) => Eventually.HoldsAsync(
         () => Task.FromResult(RemindedGrain.Reminded.GetValueOrDefault(name) >= times));
