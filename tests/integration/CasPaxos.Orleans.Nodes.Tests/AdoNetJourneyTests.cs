@@ -8,6 +8,7 @@ namespace CasPaxos.Orleans.Nodes.Tests;
 public sealed class AdoNetJourneyTests
 {
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_state_and_a_reminder_outlast_kills_of_the_database_and_the_silo_in_an_AdoNet_slot()
     {
         Skip.For(PostgresBinaries.SkipReason);

@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Health;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
@@ -9,9 +10,10 @@ namespace CasPaxos.Orleans.Nodes.Tests;
 public sealed class CatchUpTests
 {
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task No_node_may_stop_until_a_node_that_returns_has_all_that_it_missed()
     {
-        await using var cluster = new InProcessCluster(nodes: 3);
+        await using var cluster = new TestCluster(new TestStore.Nodes(3));
         cluster.Configure = silo => silo.Services.AddHealthChecks().AddCasPaxos().AddCasPaxosMayStop();
         await cluster.StartAsync(0, 1, 2);
         await cluster.StopAsync(2);

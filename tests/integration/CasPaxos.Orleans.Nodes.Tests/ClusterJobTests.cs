@@ -1,5 +1,6 @@
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -14,7 +15,7 @@ public sealed class ClusterJobTests
     [Fact]
     public async Task The_status_shows_one_caretaker_the_backups_and_the_error_of_another_silo()
     {
-        await using var cluster = new InProcessCluster(nodes: 3);
+        await using var cluster = new TestCluster(new TestStore.Nodes(3));
         cluster.Configure = silo => silo.Services
             .ConfigureAll<CasPaxosGrainStorageOptions>(static storage => storage.ExpireAfter = TimeSpan.FromMinutes(1))
             .Configure<CasPaxosOptions>(options =>
@@ -29,7 +30,7 @@ public sealed class ClusterJobTests
         ServiceStatus status = null!;
         await Eventually.HoldsAsync(async () =>
         {
-            status = await new GrainRegisterClient(cluster.GrainsOf(0)).StatusAsync();
+            status = await new GrainRegisterClient(cluster[0].Client).StatusAsync();
             return SilosOf("heartbeat").Count == 3 && SilosOf("backup").Count > 0 && ErrorsOf(status).Any()
                 && SilosOf("erasing (service)") is [var caretaker]
                 && SilosOf("expiry sweep (Default)").SequenceEqual([caretaker])
@@ -57,7 +58,7 @@ public sealed class ClusterJobTests
     [Fact]
     public async Task One_silo_wins_a_lease_and_its_work_ends_when_another_takes_over()
     {
-        await using var cluster = new InProcessCluster(nodes: 1);
+        await using var cluster = new TestCluster(new TestStore.Nodes(1));
         await cluster.StartAsync(0);
         var registers = cluster[0].GetRequiredService<RegisterHost>().Registers.Client;
         var (first, second) = (NewLease(), NewLease());

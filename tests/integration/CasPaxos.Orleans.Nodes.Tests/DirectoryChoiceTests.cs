@@ -1,4 +1,5 @@
 using System.Net;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
@@ -25,7 +26,7 @@ public sealed class DirectoryChoiceTests
     [Fact]
     public async Task A_new_cluster_uses_the_directory_of_Orleans_and_refuses_a_silo_with_the_other()
     {
-        await using var cluster = new InProcessCluster(nodes: 1);
+        await using var cluster = new TestCluster(new TestStore.Nodes(1));
         await cluster.StartAsync(0);
 
         cluster.Configure = silo => silo.UseCasPaxosGrainDirectoryAsDefault();
@@ -33,7 +34,7 @@ public sealed class DirectoryChoiceTests
 
         Assert.Contains("stop all silos first", refusal, StringComparison.Ordinal);
         Assert.Equal(GrainDirectoryKind.Orleans, await FindDirectoryAsync(cluster, 0));
-        Assert.Equal("a", await cluster.GrainsOf(0).GetGrain<IDefaultDirectoryGrain>("a").NameAsync());
+        Assert.Equal("a", await cluster[0].Client.GetGrain<IDefaultDirectoryGrain>("a").NameAsync());
     }
 
     [Fact]
@@ -50,7 +51,7 @@ public sealed class DirectoryChoiceTests
     [Trait("Category", "Slow")]
     public async Task A_cluster_keeps_its_directory_until_all_silos_have_stopped_and_another_is_asked_for()
     {
-        await using var cluster = new InProcessCluster(nodes: 1);
+        await using var cluster = new TestCluster(new TestStore.Nodes(1));
         var found = new List<GrainDirectoryKind>();
         GrainDirectoryKind?[] settings = [GrainDirectoryKind.Registers, null, GrainDirectoryKind.Orleans, null];
 
@@ -69,7 +70,7 @@ public sealed class DirectoryChoiceTests
     [Trait("Category", "Slow")]
     public async Task Silos_that_were_killed_do_not_prevent_a_change_of_the_directory()
     {
-        await using var cluster = new InProcessCluster(nodes: 1);
+        await using var cluster = new TestCluster(new TestStore.Nodes(1));
         await cluster.StartAsync(0);
         var table = cluster[0].GetRequiredService<IMembershipTable>();
         var killed = new MembershipEntry
@@ -88,10 +89,10 @@ public sealed class DirectoryChoiceTests
     }
 
     /// <summary>Activates a grain, and looks for its entry in the registers.</summary>
-    private static async Task<GrainDirectoryKind> FindDirectoryAsync(InProcessCluster cluster, int silo)
+    private static async Task<GrainDirectoryKind> FindDirectoryAsync(TestCluster cluster, int silo)
     {
         var key = $"note-{Interlocked.Increment(ref _grains)}-";
-        await cluster.GrainsOf(silo).GetGrain<INoteGrain>(key).WriteAsync("text");
+        await cluster[silo].Client.GetGrain<INoteGrain>(key).WriteAsync("text");
         var entries = await cluster[silo].GetRequiredService<IRegisterClient>()
             .ListAsync(new ListQuery(ReservedKeys.Directory));
         return entries.Registers.Any(entry => entry.Key.Text.Contains(key, StringComparison.Ordinal))

@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -15,7 +16,7 @@ public sealed class DisposedHostTests
         using var log = new ErrorLog();
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Logging.AddProvider(log);
-        builder.UseOrleans(silo => InProcessCluster.BePatient(silo)
+        builder.UseOrleans(silo => silo.BeCheap().BePatient()
             .UseCasPaxosLocalhostCluster(folder.PathOf("data"), FreePorts.Next(), FreePorts.Next()));
 
         using (var host = builder.Build())

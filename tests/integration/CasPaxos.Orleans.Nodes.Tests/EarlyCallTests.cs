@@ -1,5 +1,6 @@
 using System.Net;
 using CasPaxos.Grpc;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
@@ -23,12 +24,12 @@ public sealed class EarlyCallTests : IDisposable
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Logging.AddProvider(_log);
-        builder.UseOrleans(silo => InProcessCluster.BePatient(silo)
+        builder.UseOrleans(silo => silo.BeCheap().BePatient()
             .ConfigureEndpoints(IPAddress.Loopback, FreePorts.Next(), FreePorts.Next())
             .UseCasPaxosCluster(options =>
             {
                 options.Nodes.Add(options.Node = _node.OriginalString);
-                options.ClusterSecrets.Add(InProcessCluster.Secret);
+                options.ClusterSecrets.Add(TestNodes.ClusterSecret);
                 options.ClientSecrets.Add(ClientSecret);
                 (options.DataDirectory, options.AllowAnyFileSystem) = (_folder.FullName, true);
             }));
@@ -109,7 +110,7 @@ public sealed class EarlyCallTests : IDisposable
     {
         try
         {
-            await GrpcCluster.InitializeAsync([_node], With(InProcessCluster.Secret));
+            await GrpcCluster.InitializeAsync([_node], With(TestNodes.ClusterSecret));
             return true;
         }
         catch (GrpcClusterException failure) when (failure.Message.Contains("does not answer"))

@@ -1,5 +1,6 @@
 using CasPaxos.Grpc;
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Healing;
 using CasPaxos.Registers.Membership;
@@ -14,7 +15,7 @@ public sealed class HealingTests : IAsyncLifetime
 {
     private const int Registers = 500;
 
-    private InProcessCluster _cluster = null!;
+    private TestCluster _cluster = null!;
 
     private IRegisterCluster Members => _cluster[0].GetRequiredService<IRegisterCluster>();
 
@@ -25,6 +26,7 @@ public sealed class HealingTests : IAsyncLifetime
     public async ValueTask DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_node_that_returns_empty_is_filled_and_the_command_of_the_runbook_still_succeeds()
     {
         await StartAsync(spares: 0);
@@ -53,7 +55,7 @@ public sealed class HealingTests : IAsyncLifetime
         await StartAsync(spares: 1);
         await _cluster.StartAsync(3);
         await HealthyAsync(3);
-        var peers = new PeerOptions { Security = new() { Secrets = () => [InProcessCluster.Secret] } };
+        var peers = new PeerOptions { Security = new() { Secrets = () => [TestNodes.ClusterSecret] } };
         var init = await Assert.ThrowsAsync<GrpcClusterException>(
             () => GrpcCluster.InitializeAsync([new Uri(_cluster.AddressOf(3))], peers));
         Assert.Contains("is a spare of cluster", init.Message);
@@ -95,7 +97,7 @@ public sealed class HealingTests : IAsyncLifetime
 
     private async Task StartAsync(int spares, string zones = "abcd")
     {
-        var cluster = _cluster = new InProcessCluster(nodes: 3, spares);
+        var cluster = _cluster = new TestCluster(new TestStore.Nodes(3, spares));
         cluster.Configure = silo =>
         {
             silo.Services.AddHealthChecks().AddCasPaxos().AddCasPaxosMayStop();

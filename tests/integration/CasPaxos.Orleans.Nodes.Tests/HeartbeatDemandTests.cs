@@ -1,4 +1,5 @@
 using System.Net;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Testing;
@@ -51,7 +52,7 @@ public sealed class HeartbeatDemandTests
     [Trait("Category", "Slow")]
     public async Task A_running_silo_falls_quiet_and_then_answers_the_heartbeat_request()
     {
-        await using var cluster = new InProcessCluster(nodes: 1);
+        await using var cluster = new TestCluster(new TestStore.Nodes(1));
         await cluster.StartAsync(0);
         var table = (CasPaxosMembershipTable)cluster[0].GetRequiredService<IMembershipTable>();
         await Eventually.HoldsAsync(async () => !await BeatsAsync());
@@ -76,7 +77,7 @@ public sealed class HeartbeatDemandTests
     [Trait("Category", "Slow")]
     public async Task A_running_silo_learns_of_a_change_of_the_table_without_gossip()
     {
-        await using var cluster = new InProcessCluster(nodes: 1)
+        await using var cluster = new TestCluster(new TestStore.Nodes(1))
         {
             Configure = static silo => silo.Configure<ClusterMembershipOptions>(
                 static options => options.TableRefreshTimeout = TimeSpan.FromHours(1)),

@@ -1,5 +1,6 @@
 using System.Text;
 using CasPaxos.Grpc;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Roots;
 using CasPaxos.Roots;
@@ -32,10 +33,10 @@ public sealed class LargeStateTests
     [InlineData(false)]
     public async Task States_of_64_MiB_are_stored_with_default_settings(bool compresses)
     {
-        await using var cluster = new InProcessCluster(nodes: 3);
+        await using var cluster = new TestCluster(new TestStore.Nodes(3));
         cluster.Configure = silo => silo.Configure<CasPaxosOptions>(one => one.Compress = compresses);
         await cluster.StartAsync(0, 1, 2);
-        var plain = Bulk(cluster.GrainsOf(0));
+        var plain = Bulk(cluster[0].Client);
 
         await plain.FillAsync('a', 64 * Mebibyte);
         var failure = await Assert.ThrowsAnyAsync<Exception>(() => plain.FillAsync('b', 65 * Mebibyte));
@@ -59,16 +60,16 @@ public sealed class LargeStateTests
     [Fact]
     public async Task A_large_state_that_is_stored_in_one_piece_opens_after_the_limit_is_removed()
     {
-        await using var cluster = new InProcessCluster(nodes: 2);
+        await using var cluster = new TestCluster(new TestStore.Nodes(2));
         cluster.Configure = static silo => silo.Configure<CasPaxosOptions>(one => one.ValueBytesMax = 24 * Mebibyte);
         await cluster.StartAsync(0, 1);
-        await Bulk(cluster.GrainsOf(0)).FillAsync('a', 100);
+        await Bulk(cluster[0].Client).FillAsync('a', 100);
         var failure = await Assert.ThrowsAnyAsync<Exception>(
-            () => Bulk(cluster.GrainsOf(0)).FillAsync('b', 25 * Mebibyte));
+            () => Bulk(cluster[0].Client).FillAsync('b', 25 * Mebibyte));
 
         // Releases without parts have stored such states.
         var registers = cluster[0].GetRequiredService<IRegisterClient>();
-        var key = new RegisterKey("grains/in-process/bulk/bulk/note");
+        var key = new RegisterKey($"grains/{cluster.ServiceId}/bulk/bulk/note");
         var small = Encoding.Latin1.GetString(((Outcome.Applied)await registers.GetAsync(key)).Current.Payload.Span);
         var large = small.Replace(new string('a', 100), new string('a', 20 * Mebibyte), StringComparison.Ordinal);
         Assert.IsType<Outcome.Applied>(await registers.PutAsync(key, Encoding.Latin1.GetBytes(large)));
@@ -80,8 +81,8 @@ public sealed class LargeStateTests
         await cluster.StartAsync(0, 1);
 
         Assert.Matches($"over the limit of {24 * Mebibyte} bytes.*ValueBytesMax", failure.Message);
-        Assert.Equal(("a", 20 * Mebibyte), await Bulk(cluster.GrainsOf(0)).ReloadAsync());
-        await Bulk(cluster.GrainsOf(0)).FillAsync('c', 2 * Mebibyte);
+        Assert.Equal(("a", 20 * Mebibyte), await Bulk(cluster[0].Client).ReloadAsync());
+        await Bulk(cluster[0].Client).FillAsync('c', 2 * Mebibyte);
         Assert.Equal(9, await CountPartsAsync(cluster[0]));
     }
 
@@ -100,7 +101,7 @@ public sealed class LargeStateTests
             using var client = (await cluster.ConnectToEachAsync(0))[0];
             var grain = Bulk(client.Services.GetRequiredService<IGrainFactory>());
             using var nodes = await GrpcCluster.OpenAsync(
-                cluster.Nodes, new() { Security = new() { Secrets = static () => [InProcessCluster.Secret] } });
+                cluster.Nodes, new() { Security = new() { Secrets = static () => [TestNodes.ClusterSecret] } });
             var direct = new RegisterClient(
                 nodes.Configuration, nodes.Acceptors, options: new() { Timeout = TimeSpan.FromMinutes(1) });
             ended += (await direct.Parts.Collector.SweepAsync("", TimeSpan.Zero, default)).Cancelled;

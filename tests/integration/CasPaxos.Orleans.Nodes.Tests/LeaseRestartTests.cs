@@ -1,4 +1,5 @@
 using CasPaxos.Coordination;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.LeaseProviders;
@@ -15,7 +16,7 @@ public sealed class LeaseRestartTests
     [Trait("Category", "Slow")]
     public async Task A_lease_ends_although_no_silo_that_watches_it_lives_as_long_as_its_duration()
     {
-        await using var cluster = new InProcessCluster(nodes: 1)
+        await using var cluster = new TestCluster(new TestStore.Nodes(1))
         {
             Configure = static silo => silo.UseCasPaxosLeaseProvider().Configure<CasPaxosOptions>(
                 static options => options.SessionCheckInterval = TimeSpan.Zero),

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -149,7 +150,7 @@ public sealed class LocalhostClusterTests : IDisposable
     {
         var builder = Host.CreateApplicationBuilder();
         builder.Logging.ClearProviders();
-        builder.UseOrleans(silo => InProcessCluster.BePatient(silo)
+        builder.UseOrleans(silo => silo.BeCheap().BePatient()
             .UseCasPaxosLocalhostCluster(Data, FreePorts.Next(), gatewayPort ?? FreePorts.Next()));
         more?.Invoke(builder);
         return builder.Build();

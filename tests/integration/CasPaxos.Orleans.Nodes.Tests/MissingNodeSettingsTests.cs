@@ -1,3 +1,5 @@
+using CasPaxos.Orleans.Testing;
+
 namespace CasPaxos.Orleans.Nodes.Tests;
 
 /// <summary>The other ways to host a node name a missing setting, as <c>UseCasPaxosCluster</c> does.</summary>
@@ -6,7 +8,7 @@ public sealed class MissingNodeSettingsTests
     private const string Node = "http://127.0.0.1:1";
 
     private static readonly string[] Settings =
-        [$"Nodes:0={Node}", $"Node={Node}", "DataDirectory=never-made", $"ClusterSecrets:0={InProcessCluster.Secret}"];
+        [$"Nodes:0={Node}", $"Node={Node}", "DataDirectory=never-made", $"ClusterSecrets:0={TestNodes.ClusterSecret}"];
 
     public static TheoryData<string, bool> Cases()
     {
@@ -34,7 +36,7 @@ public sealed class MissingNodeSettingsTests
         {
             (options.Node, options.DataDirectory) = (Unless("Node", Node), Unless("DataDirectory", "never-made"));
             Add(options.Nodes, Unless("Nodes", Node));
-            Add(options.ClusterSecrets, Unless("ClusterSecrets", InProcessCluster.Secret));
+            Add(options.ClusterSecrets, Unless("ClusterSecrets", TestNodes.ClusterSecret));
 
             string? Unless(string setting, string value) => setting == name ? null : value;
         }));

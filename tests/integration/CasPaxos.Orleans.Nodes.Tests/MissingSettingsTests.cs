@@ -1,3 +1,5 @@
+using CasPaxos.Orleans.Testing;
+
 namespace CasPaxos.Orleans.Nodes.Tests;
 
 /// <summary>Each setting that a node needs is named if it is missing or empty, at the start and in the init.</summary>
@@ -6,7 +8,7 @@ public sealed class MissingSettingsTests
     private static readonly string[] Settings =
     [
         "Nodes:0=http://127.0.0.1:1", "Node=http://127.0.0.1:1", "DataDirectory=never-made",
-        $"ClusterSecrets:0={InProcessCluster.Secret}",
+        $"ClusterSecrets:0={TestNodes.ClusterSecret}",
     ];
 
     public static TheoryData<string, bool, bool> Cases()

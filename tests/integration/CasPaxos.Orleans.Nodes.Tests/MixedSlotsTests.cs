@@ -1,4 +1,5 @@
 using System.Net;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
@@ -17,37 +18,24 @@ public sealed class MixedSlotsTests
     public async Task Two_nodes_and_a_database_keep_all_that_Orleans_has_once_they_are_initialised_and_not_before()
     {
         Skip.For(PostgresBinaries.SkipReason);
-        var folder = Directory.CreateTempSubdirectory("caspaxos-mixed-");
         await using var server = await PostgresServer.StartAsync();
-        string[] slots =
-        [
-            $"http://localhost:{FreePorts.Next()}", server.ConnectionString(), $"http://localhost:{FreePorts.Next()}",
-        ];
-        using var first = Build(slots, 0, folder);
-        using var second = Build(slots, 2, folder);
+        await using var cluster = new TestCluster(new TestStore.Custom());
+        string[] slots = [cluster.AddressOf(0), server.ConnectionString(), cluster.AddressOf(2)];
+        var second = cluster.Build(2, silo => Place(silo, cluster, slots, 2));
         var waiting = second.StartAsync();
         await Task.Delay(500);
         Assert.False(waiting.IsCompleted); // It waits for the init, without a limit.
 
-        await Eventually.HoldsAsync(async () =>
-        {
-            try
-            {
-                await first.Services.InitializeCasPaxosAsync();
-                return true;
-            }
-            catch (SlotStoreException failure) when (failure.MayPass)
-            {
-                return false; // The second node does not listen yet.
-            }
-        });
-        await Task.WhenAll(waiting, first.StartAsync());
+        cluster.Initialize = static silo => silo.InitializeCasPaxosAsync();
+        cluster.Configure = silo => Place(silo, cluster, slots, 0);
+        await Task.WhenAll(waiting, cluster.StartAsync(0));
+        var first = cluster.Silo;
         await server.KillAsync();
-        var registers = first.Services.GetRequiredService<IRegisterClient>();
+        var registers = first.Get<IRegisterClient>();
         var outcome = await registers.PutAsync(new RegisterKey("k"), "v"u8.ToArray());
-        var read = await second.Services.GetRequiredService<IRegisterClient>().GetAsync(new RegisterKey("k"));
+        var read = await second.Get<IRegisterClient>().GetAsync(new RegisterKey("k"));
 
-        var note = second.Services.GetRequiredService<IGrainFactory>().GetGrain<INoteGrain>("a");
+        var note = second.Client.GetGrain<INoteGrain>("a");
         await note.WriteAsync("kept");
         await note.RemindAsync("later");
 
@@ -59,11 +47,6 @@ public sealed class MixedSlotsTests
             var kept = await registers.ListAsync(new ListQuery(prefix));
             Assert.True(kept.Registers.Count > 0, $"Nothing is kept below {prefix}");
         }
-
-        await Task.WhenAll(first.StopAsync(), second.StopAsync());
-        first.Dispose();
-        second.Dispose();
-        folder.Delete(recursive: true);
     }
 
     [Theory]
@@ -74,13 +57,13 @@ public sealed class MixedSlotsTests
         int down)
     {
         Skip.For(PostgresBinaries.SkipReason);
-        var folder = Directory.CreateTempSubdirectory("caspaxos-mixed-");
         await using var database = await PostgresServer.StartAsync();
         await using var storage = await PostgresServer.StartAsync();
         await storage.ExecuteAsync(
             await File.ReadAllTextAsync(Checkout.PathOf("sql", "orleans-storage", "postgresql.sql")));
-        var (node, incarnation) = ($"http://localhost:{FreePorts.Next()}", Guid.NewGuid());
-        IHost Mixed(int slot) => Build([node], slot, folder, silo => silo
+        await using var cluster = new TestCluster(new TestStore.Custom { NeedsInit = true });
+        var (node, incarnation) = (cluster.AddressOf(0), Guid.NewGuid());
+        Action<ISiloBuilder> Mixed(int slot) => silo => Place(silo, cluster, [node], slot)
             .AddCasPaxosAdoNetSlot("storage", options =>
                 (options.Invariant, options.ConnectionString) = ("Npgsql", storage.ConnectionString()))
             .AddCasPaxos(options =>
@@ -88,24 +71,18 @@ public sealed class MixedSlotsTests
                 options.Slots.Add(new CasPaxosSlotOptions { ConnectionString = database.ConnectionString() });
                 options.Slots.Add(new CasPaxosSlotOptions { GrainStorage = "storage", Incarnation = incarnation });
                 options.Slots.Add(new CasPaxosSlotOptions { Node = node });
-            }));
+            });
 
-        using var first = Mixed(0);
-        await first.Services.InitializeCasPaxosAsync();
-        await first.StartAsync();
-        var note = first.Services.GetRequiredService<IGrainFactory>().GetGrain<INoteGrain>("a");
+        cluster.Configure = Mixed(0);
+        await cluster.StartAsync(0);
+        var first = cluster.Silo;
+        var note = first.Client.GetGrain<INoteGrain>("a");
         await note.WriteAsync("before");
         await new[] { database, storage }[down].KillAsync();
-        using var second = Mixed(1);
-        await second.StartAsync();
-        await second.Services.GetRequiredService<IGrainFactory>().GetGrain<INoteGrain>("a").WriteAsync("kept");
+        await using var second = await cluster.AddSiloAsync(Mixed(1));
+        await second.Client.GetGrain<INoteGrain>("a").WriteAsync("kept");
 
         Assert.Equal("kept", await note.ReadAsync());
-        await second.StopAsync();
-        await first.StopAsync();
-        first.Dispose();
-        second.Dispose();
-        folder.Delete(recursive: true);
     }
 
     [Fact]
@@ -114,16 +91,16 @@ public sealed class MixedSlotsTests
     {
         Skip.For(PostgresBinaries.SkipReason);
         Skip.For(MariaDbServer.SkipReason);
-        await using var scope = new TestScope();
         await using var postgres = await PostgresServer.StartAsync();
         await using var maria = await MariaDbServer.StartAsync();
         var replica = await maria.CreateReplicaAsync("mixed");
-        string[] slots = [$"http://localhost:{scope.NextPort()}", replica, postgres.ConnectionString()];
-        using var silo = Build(slots, 0, Directory.CreateDirectory(scope.PathOf("nodes")));
-        await silo.Services.InitializeCasPaxosAsync();
-        await silo.StartAsync();
-        var note = silo.Services.GetRequiredService<IGrainFactory>().GetGrain<INoteGrain>("a");
-        var registers = silo.Services.GetRequiredService<IRegisterClient>();
+        await using var cluster = new TestCluster(new TestStore.Custom { NeedsInit = true });
+        string[] slots = [cluster.AddressOf(0), replica, postgres.ConnectionString()];
+        cluster.Configure = builder => Place(builder, cluster, slots, 0);
+        await cluster.StartAsync(0);
+        var silo = cluster.Silo;
+        var note = silo.Client.GetGrain<INoteGrain>("a");
+        var registers = silo.Get<IRegisterClient>();
         var key = new RegisterKey("k");
 
         await postgres.KillAsync();
@@ -136,34 +113,17 @@ public sealed class MixedSlotsTests
         var read = await Eventually.ReachedAsync(() => registers.GetAsync(key), found => found is Outcome.Applied);
         Assert.Equal("v"u8.ToArray(), ((Outcome.Applied)read).Current.Payload.ToArray());
         Assert.NotEmpty((await registers.ListAsync(new ListQuery(ReservedKeys.Reminders))).Registers);
-        await silo.StopAsync();
     }
 
-    private static IHost Build(
-        string[] slots, int slot, DirectoryInfo folder, Action<ISiloBuilder>? configure = null)
-    {
-        var builder = Host.CreateApplicationBuilder();
-        builder.Logging.ClearProviders();
-        builder.UseOrleans(silo =>
+    private static ISiloBuilder Place(ISiloBuilder silo, TestCluster cluster, string[] slots, int slot) => silo
+        .Configure<ReminderOptions>(options => options.MinimumReminderPeriod = TimeSpan.FromSeconds(1))
+        .UseCasPaxosCluster(options =>
         {
-            silo.UseCasPaxosCluster(options =>
-            {
-                options.GrainDirectory = GrainDirectoryKind.Registers;
-                Array.ForEach(slots, options.Nodes.Add);
-                if (slot < slots.Length)
-                {
-                    options.Node = slots[slot];
-                    options.DataDirectory = Path.Combine(folder.FullName, $"{slot}");
-                }
-
-                options.ClusterSecrets.Add("a secret of nodes that are only tests");
-                options.AllowSharedServer = options.AllowAnyFileSystem = true;
-            });
-            silo.ConfigureEndpoints(IPAddress.Loopback, FreePorts.Next(), FreePorts.Next());
-            silo.Configure<ReminderOptions>(options => options.MinimumReminderPeriod = TimeSpan.FromSeconds(1));
-            silo.Configure<ClusterOptions>(cluster => cluster.ServiceId = cluster.ClusterId = "mixed");
-            configure?.Invoke(silo);
+            options.GrainDirectory = GrainDirectoryKind.Registers;
+            Array.ForEach(slots, options.Nodes.Add);
+            options.Node = slots.ElementAtOrDefault(slot);
+            options.DataDirectory = slot < slots.Length ? cluster.DataOf(slot) : null;
+            options.ClusterSecrets.Add(TestNodes.ClusterSecret);
+            options.AllowSharedServer = options.AllowAnyFileSystem = true;
         });
-        return builder.Build();
-    }
 }

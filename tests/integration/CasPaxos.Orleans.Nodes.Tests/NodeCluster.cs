@@ -15,7 +15,6 @@ internal sealed class NodeCluster : IAsyncDisposable
     /// <summary>In a network, all silos begin with this port.</summary>
     public const int SiloPort = 11111;
 
-    private const string ClusterSecret = "a secret of nodes that are only tests";
     private const string ClientSecret = "a secret of clients that are only tests";
 
     private readonly SiloNetwork? _network;
@@ -74,7 +73,7 @@ internal sealed class NodeCluster : IAsyncDisposable
     {
         var options = new PeerOptions
         {
-            Security = new NodeSecurity { Secrets = () => [ClusterSecret] },
+            Security = new NodeSecurity { Secrets = () => [TestNodes.ClusterSecret] },
             AllowSharedServer = true,
         };
         await Eventually.HoldsAsync(async () =>
@@ -180,7 +179,7 @@ internal sealed class NodeCluster : IAsyncDisposable
             ["SiloPort"] = (port ?? FreePorts.Next()).ToString(CultureInfo.InvariantCulture),
             ["GatewayPort"] = _gateways[number].ToString(CultureInfo.InvariantCulture),
             ["CasPaxos__AllowOpenSiloPort"] = $"{_network is not null}",
-            [$"{section}ClusterSecrets__0"] = ClusterSecret,
+            [$"{section}ClusterSecrets__0"] = TestNodes.ClusterSecret,
             [$"{section}ClientSecrets__0"] = ClientSecret,
             [$"{section}AllowAnyFileSystem"] = "true",
             [$"{section}AllowSharedServer"] = "true",

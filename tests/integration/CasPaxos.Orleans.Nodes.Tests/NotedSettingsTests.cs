@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Orleans.Validation;
 
 namespace CasPaxos.Orleans.Nodes.Tests;
@@ -72,7 +73,7 @@ public sealed class NotedSettingsTests
     private static SettingsHost Silo(params string[] settings) => SettingsHost.Silo(
     [
         "CasPaxos:Cluster:Nodes:0=http://127.0.0.1:7070", "Orleans:GrainStorage:Default:ProviderType=CasPaxos",
-        $"CasPaxos:Cluster:ClusterSecrets:0={InProcessCluster.Secret}",
+        $"CasPaxos:Cluster:ClusterSecrets:0={TestNodes.ClusterSecret}",
         $"{Access}:Name=ops", $"{Access}:Certificate=ops.example", $"{Access}:Rights=Write",
         $"{Expiry}:GrainType=note", $"{Expiry}:ExpireAfter=never", .. settings,
     ]);

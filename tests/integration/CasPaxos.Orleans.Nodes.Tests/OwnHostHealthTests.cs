@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using CasPaxos.Orleans.Health;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -22,34 +23,32 @@ public sealed class OwnHostHealthTests : ICertificateSource, ILoggerProvider, IL
     [Trait("Category", "Slow")]
     public async Task Certificates_warn_and_then_degrade_and_a_node_without_its_log_is_not_ready()
     {
-        var folder = Directory.CreateTempSubdirectory("caspaxos-health-");
-        using (var host = Build(folder.FullName))
+        await using var cluster = await TestCluster.StartAsync(new()
         {
-            await host.Services.InitializeCasPaxosAsync();
-            await host.StartAsync();
-            var checks = host.Services.GetRequiredService<HealthCheckService>();
-            var alone = await UntilAsync(checks, HealthStatus.Healthy, "No node may stop. 1 of 1 replicas");
+            Store = new TestStore.Nodes(1),
+            Log = this,
+            Configure = silo => silo.Services.AddSingleton<ICertificateSource>(this)
+                .AddHealthChecks().AddCasPaxos().AddCasPaxosMayStop(),
+        });
+        var checks = cluster.Silo.Get<HealthCheckService>();
+        var alone = await UntilAsync(checks, HealthStatus.Healthy, "No node may stop. 1 of 1 replicas");
 
-            Certificates = [new("node", DateTimeOffset.UtcNow.AddDays(3))];
-            var soon = await UntilAsync(
-                checks, HealthStatus.Healthy, "service: Replica 0: Its certificate expires in 3");
-            await Eventually.HoldsAsync(() => Task.FromResult(_events.Contains((2140, LogLevel.Warning))));
-            Certificates = [.. Certificates, new("authority", DateTimeOffset.UtcNow.AddSeconds(-1))];
-            await UntilAsync(checks, HealthStatus.Degraded, "service: Replica 0: The certificate 'authority' expired");
-            await Eventually.HoldsAsync(() => Task.FromResult(_events.Contains((2140, LogLevel.Error))));
-            Certificates = [];
-            await UntilAsync(checks, HealthStatus.Healthy, "All replicas serve.");
-            File.Delete(Path.Combine(folder.FullName, "registers.db-wal"));
-            var dead = await UntilAsync(checks, HealthStatus.Unhealthy, "store: Replica 0");
+        Certificates = [new("node", DateTimeOffset.UtcNow.AddDays(3))];
+        var soon = await UntilAsync(
+            checks, HealthStatus.Healthy, "service: Replica 0: Its certificate expires in 3");
+        await Eventually.HoldsAsync(() => Task.FromResult(_events.Contains((2140, LogLevel.Warning))));
+        Certificates = [.. Certificates, new("authority", DateTimeOffset.UtcNow.AddSeconds(-1))];
+        await UntilAsync(checks, HealthStatus.Degraded, "service: Replica 0: The certificate 'authority' expired");
+        await Eventually.HoldsAsync(() => Task.FromResult(_events.Contains((2140, LogLevel.Error))));
+        Certificates = [];
+        await UntilAsync(checks, HealthStatus.Healthy, "All replicas serve.");
+        File.Delete(Path.Combine(cluster.DataOf(0), "registers.db-wal"));
+        var dead = await UntilAsync(checks, HealthStatus.Unhealthy, "store: Replica 0");
 
-            var store = Data(soon, "service").Slots[0].Store!;
-            Assert.Equal(HealthStatus.Unhealthy, alone.Entries["caspaxos-may-stop"].Status);
-            Assert.True(store is { MemoryUsedBytes: > 0, MemoryFreeBytes: >= 0, FreeBytes: > 0 }, $"{store}");
-            Assert.True(Data(dead, "store").OwnStoreFails);
-            await host.StopAsync();
-        }
-
-        folder.Delete(recursive: true);
+        var store = Data(soon, "service").Slots[0].Store!;
+        Assert.Equal(HealthStatus.Unhealthy, alone.Entries["caspaxos-may-stop"].Status);
+        Assert.True(store is { MemoryUsedBytes: > 0, MemoryFreeBytes: >= 0, FreeBytes: > 0 }, $"{store}");
+        Assert.True(Data(dead, "store").OwnStoreFails);
     }
 
     ILogger ILoggerProvider.CreateLogger(string categoryName) => this;
@@ -79,23 +78,4 @@ public sealed class OwnHostHealthTests : ICertificateSource, ILoggerProvider, IL
                 return (Report: report, ready.Status, Text: $"{ready.Description}");
             },
             seen => seen.Status == status && seen.Text.Contains(text, StringComparison.Ordinal))).Report;
-
-    private IHost Build(string folder)
-    {
-        var builder = Host.CreateApplicationBuilder();
-        builder.Logging.ClearProviders().AddProvider(this);
-        builder.Services.AddSingleton<ICertificateSource>(this);
-        builder.Services.AddHealthChecks().AddCasPaxos().AddCasPaxosMayStop();
-        var node = $"http://127.0.0.1:{FreePorts.Next()}";
-        builder.UseOrleans(silo => silo
-            .ConfigureEndpoints(IPAddress.Loopback, FreePorts.Next(), gatewayPort: 0)
-            .UseCasPaxosCluster(options =>
-            {
-                options.Nodes.Add(options.Node = node);
-                options.DataDirectory = folder;
-                options.ClusterSecrets.Add("a secret of nodes that are only tests");
-                options.AllowAnyFileSystem = true;
-            }));
-        return builder.Build();
-    }
 }

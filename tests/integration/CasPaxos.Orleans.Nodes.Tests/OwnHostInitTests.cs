@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -83,7 +84,7 @@ public sealed class OwnHostInitTests : IDisposable
         using var host = SettingsHost.Silo(
             [
                 $"CasPaxos:Cluster:Nodes:0={_nodes[0]}", "CasPaxos:Cluster:GrainDirectory=Registers",
-                $"CasPaxos:Cluster:ClusterSecrets:0={InProcessCluster.Secret}",
+                $"CasPaxos:Cluster:ClusterSecrets:0={TestNodes.ClusterSecret}",
             ],
             static silo => silo.UseLocalhostClustering()
                 .UseCasPaxosNodes(silo.Configuration.GetSection("CasPaxos:Cluster")));
@@ -150,7 +151,7 @@ public sealed class OwnHostInitTests : IDisposable
             .. _nodes.Select((address, slot) => $"CasPaxos:Cluster:Nodes:{slot}={address}"),
             $"CasPaxos:Cluster:Node={_nodes[node]}",
             $"CasPaxos:Cluster:DataDirectory={_folder.PathOf(data)}",
-            $"CasPaxos:Cluster:ClusterSecrets:0={InProcessCluster.Secret}",
+            $"CasPaxos:Cluster:ClusterSecrets:0={TestNodes.ClusterSecret}",
             "CasPaxos:Cluster:AllowAnyFileSystem=true",
             "CasPaxos:Cluster:AllowSharedServer=true",
             "CasPaxos:StartTimeout=00:03:00",

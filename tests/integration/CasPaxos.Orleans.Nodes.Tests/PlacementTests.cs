@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Partitions;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Healing;
@@ -14,7 +15,7 @@ public sealed class PlacementTests
     [Trait("Category", "Slow")]
     public async Task After_the_silos_have_grown_each_grain_runs_on_the_team_that_stores_its_state()
     {
-        await using var cluster = new InProcessCluster(nodes: 3, spares: 3);
+        await using var cluster = new TestCluster(new TestStore.Nodes(3, spares: 3));
         cluster.Configure = silo => silo.Configure<CasPaxosClusterOptions>(
             options => (options.PlaceGrainsNearState, options.ReplaceAfter) = (true, TimeSpan.FromSeconds(10)));
         await cluster.StartAsync(0, 1, 2);
@@ -25,7 +26,7 @@ public sealed class PlacementTests
         await Eventually.HoldsAsync(() => Task.FromResult(hosts.TrueForAll(host => host.View.Configuration.Map is
             { Teams: [{ HasLeftovers: false }, _], Layout: > 0 })));
 
-        var (grains, configuration) = (cluster.GrainsOf(0), hosts[0].View.Configuration);
+        var (grains, configuration) = (cluster[0].Client, hosts[0].View.Configuration);
         var teamsUsed = new HashSet<int>();
         for (var number = 0; number < 40; number++)
         {
@@ -47,7 +48,7 @@ public sealed class PlacementTests
     [Fact]
     public async Task A_silo_with_another_default_placement_refuses_the_setting()
     {
-        await using var cluster = new InProcessCluster(nodes: 1);
+        await using var cluster = new TestCluster(new TestStore.Nodes(1));
         cluster.Configure = silo => silo
             .Configure<CasPaxosClusterOptions>(options => options.PlaceGrainsNearState = true)
             .Services.AddSingleton<PlacementStrategy, RandomPlacement>();

@@ -1,4 +1,5 @@
 using System.Net;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
@@ -16,7 +17,7 @@ public sealed class ProviderTests
     [Fact]
     public async Task Streams_have_a_storage_and_a_thousand_readers_of_reminders_wait_for_their_turn()
     {
-        await using var cluster = new InProcessCluster(nodes: 1);
+        await using var cluster = new TestCluster(new TestStore.Nodes(1));
         await cluster.StartAsync(0);
         var storage = cluster[0].GetRequiredKeyedService<IGrainStorage>(PubSubStore);
         var grain = GrainId.Create("pubsubrendezvous", "stream");
@@ -65,7 +66,7 @@ public sealed class ProviderTests
             silo.UseCasPaxosCluster(options =>
             {
                 options.Nodes.Add("http://127.0.0.1:1");
-                options.ClusterSecrets.Add(InProcessCluster.Secret);
+                options.ClusterSecrets.Add(TestNodes.ClusterSecret);
             });
             _ = isAddedFirst ? null : silo.AddMemoryGrainStorage(PubSubStore);
         });
@@ -80,21 +81,17 @@ public sealed class ProviderTests
     [Trait("Category", "Slow")]
     public async Task A_silo_with_only_the_guard_gets_no_grain_of_the_service_and_passes_on_the_calls_of_clients()
     {
-        var (primary, gateway) = (new IPEndPoint(IPAddress.Loopback, FreePorts.Next()), FreePorts.Next());
         Skip.For(PostgresBinaries.SkipReason);
         await using var postgres = await PostgresTestCluster.StartAsync();
-        using var service = Silo(primary.Port, FreePorts.Next(), silo => silo.AddCasPaxos(options =>
+        await using var cluster = new TestCluster(new TestStore.Given());
+        await cluster.AddSiloAsync(silo => silo.AddCasPaxos(options =>
         {
-            postgres.ConnectionStrings.ToList().ForEach(
-                database => options.Slots.Add(new CasPaxosSlotOptions { ConnectionString = database }));
-            options.ClusterSecrets.Add(InProcessCluster.Secret);
+            postgres.ConnectionStrings.ToList().ForEach(one => options.Slots.Add(new() { ConnectionString = one }));
+            options.ClusterSecrets.Add(TestNodes.ClusterSecret);
         }));
-        using var guarded = Silo(FreePorts.Next(), gateway, silo => silo.UseConnectionGuard(InProcessCluster.Secret));
-        await service.StartAsync();
-        await guarded.StartAsync();
-        using var client = await new HostBuilder()
-            .UseOrleansClient(client => client.UseLocalhostClustering(gateway).AddCasPaxos()).StartAsync();
-        var registers = client.Services.GetRequiredService<IRegisterClient>();
+        var guarded = await cluster.AddSiloAsync(static silo => silo.UseConnectionGuard(TestNodes.ClusterSecret));
+        var client = await cluster.ConnectAsync(static own => own.AddCasPaxos(), guarded.Number);
+        var registers = client.GetRegisterClient();
 
         var outcomes = await Task.WhenAll(Enumerable.Range(0, 200).Select(key => registers.ExecuteAsync(
             new RegisterKey($"{key}"),
@@ -105,11 +102,5 @@ public sealed class ProviderTests
         Assert.DoesNotContain(
             guarded.Services.GetRequiredService<IClusterManifestProvider>().LocalGrainManifest.Grains.Keys,
             type => type.ToString()!.StartsWith("caspaxos.", StringComparison.Ordinal));
-        await client.StopAsync();
-        await guarded.StopAsync();
-        await service.StopAsync();
-
-        IHost Silo(int port, int gatewayPort, Action<ISiloBuilder> configure) => new HostBuilder()
-            .UseOrleans(silo => configure(silo.UseLocalhostClustering(port, gatewayPort, primary))).Build();
     }
 }

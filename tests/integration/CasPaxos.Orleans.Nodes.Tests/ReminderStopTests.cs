@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Testing;
@@ -14,24 +15,21 @@ public sealed class ReminderStopTests
     public async Task A_stop_during_a_read_of_the_reminders_logs_no_error()
     {
         using var log = new ErrorLog();
-        var registers = new SlowReminders(
-            new RegisterClient(Configuration.Majority(Guid.NewGuid(), 1, [Guid.NewGuid()]), [new MemoryAcceptor()]));
-        var builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Logging.AddProvider(log);
-        builder.Services.AddSingleton<IRegisterClient>(registers);
-        builder.UseOrleans(static silo => silo
-            .UseLocalhostClustering(FreePorts.Next(), gatewayPort: 0)
-            .Configure<ReminderOptions>(static options => options.RefreshReminderListPeriod = TimeSpan.FromSeconds(1))
-            .UseCasPaxosReminders());
-        using var host = builder.Build();
-        await host.StartAsync();
-        var table = host.Services.GetRequiredService<IReminderTable>();
+        var registers = new SlowReminders(new TestStore.Memory().Connect());
+        await using var silo = await TestSilo.StartAsync(new()
+        {
+            Store = new TestStore.Given(registers),
+            Log = log,
+            Configure = static builder => builder.UseCasPaxosReminders()
+                .Configure<ReminderOptions>(static one => one.RefreshReminderListPeriod = TimeSpan.FromSeconds(1)),
+        });
+        var table = silo.Get<IReminderTable>();
         await table.ReadRows(0, 1);
         registers.Hangs = true;
         await registers.Asked.Task;
         var other = table.ReadRows(0, 1);
 
-        await host.StopAsync();
+        await silo.DisposeAsync();
 
         log.RequireNone();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => other);

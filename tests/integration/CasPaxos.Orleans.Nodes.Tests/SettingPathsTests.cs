@@ -1,3 +1,5 @@
+using CasPaxos.Orleans.Testing;
+
 namespace CasPaxos.Orleans.Nodes.Tests;
 
 /// <summary>Paths in the settings are expanded, but a store under their very text is still found.</summary>
@@ -60,7 +62,7 @@ public sealed class SettingPathsTests
         string[] settings =
         [
             $"{Cluster}:Nodes:0=http://127.0.0.1:7070", $"{Cluster}:Node=http://127.0.0.1:7070",
-            $"{Cluster}:ClusterSecrets:0={InProcessCluster.Secret}",
+            $"{Cluster}:ClusterSecrets:0={TestNodes.ClusterSecret}",
             .. names.Where(_ => !inCode).Select(name => $"CasPaxos:{name}={path}"),
         ];
         return !inCode ? SettingsHost.Silo(settings) : SettingsHost.Silo(settings, silo => silo

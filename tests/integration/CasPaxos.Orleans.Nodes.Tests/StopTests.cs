@@ -1,4 +1,5 @@
 using System.Net;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
@@ -39,7 +40,7 @@ public sealed class StopTests
     [Fact]
     public async Task States_that_are_written_while_the_only_node_stops_are_kept()
     {
-        await using var cluster = new InProcessCluster(nodes: 1);
+        await using var cluster = new TestCluster(new TestStore.Nodes(1));
 
         await AssertStatesSurviveAsync(cluster, 0);
     }
@@ -48,7 +49,7 @@ public sealed class StopTests
     [Trait("Category", "Slow")]
     public async Task States_that_are_written_while_three_nodes_and_another_silo_stop_together_are_kept()
     {
-        await using var cluster = new InProcessCluster(nodes: 3);
+        await using var cluster = new TestCluster(new TestStore.Nodes(3));
 
         await AssertStatesSurviveAsync(cluster, 0, 1, 2, 3);
     }
@@ -68,49 +69,31 @@ public sealed class StopTests
         var slot = inGrainStorage
             ? new CasPaxosSlotOptions { GrainStorage = "storage", Incarnation = Guid.NewGuid() }
             : new CasPaxosSlotOptions { ConnectionString = server.ConnectionString() };
-        using var first = Build();
-        await first.Services.InitializeCasPaxosAsync();
-        await first.StartAsync();
-        await ExchangeAsync(first.Services, "last words");
+        await using var cluster = new TestCluster(new TestStore.Given { NeedsInit = true });
+        cluster.Configure = silo => silo.AddCasPaxosGrainStorageAsDefault()
+            .AddCasPaxosAdoNetSlot("storage", options =>
+                (options.Invariant, options.ConnectionString) = ("Npgsql", server.ConnectionString()))
+            .AddCasPaxos(options =>
+            {
+                options.Slots.Add(slot);
+                (options.Slot, options.Placement) = (0, placement);
+            });
 
-        await first.StopAsync();
-
-        using var second = Build();
-        await second.StartAsync();
-        Assert.Equal(Enumerable.Repeat("last words", Grains), await ExchangeAsync(second.Services, ""));
-        await second.StopAsync();
-
-        IHost Build()
-        {
-            var builder = Host.CreateApplicationBuilder();
-            builder.Logging.ClearProviders();
-            var port = FreePorts.Next();
-            builder.UseOrleans(silo => InProcessCluster.BePatient(silo)
-                .UseLocalhostClustering(port, FreePorts.Next(), new IPEndPoint(IPAddress.Loopback, port))
-                .AddCasPaxosAdoNetSlot("storage", options =>
-                    (options.Invariant, options.ConnectionString) = ("Npgsql", server.ConnectionString()))
-                .AddCasPaxos(options =>
-                {
-                    options.Slots.Add(slot);
-                    (options.Slot, options.Placement) = (0, placement);
-                })
-                .AddCasPaxosGrainStorageAsDefault());
-            return builder.Build();
-        }
+        await AssertStatesSurviveAsync(cluster, 0);
     }
 
     [Fact]
     [Trait("Category", "Slow")]
     public async Task No_silo_stands_in_for_a_node_that_has_stopped()
     {
-        await using var cluster = new InProcessCluster(nodes: 3);
+        await using var cluster = new TestCluster(new TestStore.Nodes(3));
         await cluster.StartAsync(0, 1, 2);
 
         await cluster.StopAsync(2);
 
         var written = await cluster[0].GetRequiredService<IRegisterClient>().IncrementAsync(new RegisterKey("after"));
         var status = await Eventually.ReachedAsync(
-            () => new GrainRegisterClient(cluster.GrainsOf(0)).StatusAsync(),
+            () => new GrainRegisterClient(cluster[0].Client).StatusAsync(),
             status => status.Silos.Count == 2 && status.Slots.Count(slot => slot.Serves) == 2);
         Assert.IsType<Outcome.Applied>(written);
         Assert.Equal(
@@ -118,7 +101,7 @@ public sealed class StopTests
             status.Slots.Single(slot => !slot.Serves).Acceptors[0]);
     }
 
-    private static async Task AssertStatesSurviveAsync(InProcessCluster cluster, params int[] silos)
+    private static async Task AssertStatesSurviveAsync(TestCluster cluster, params int[] silos)
     {
         await cluster.StartAsync(silos);
         await ExchangeAsync(cluster[0], "last words");

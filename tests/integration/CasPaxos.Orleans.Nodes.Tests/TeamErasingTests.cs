@@ -2,6 +2,7 @@ using CasPaxos.Grpc;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Expiry;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Partitions;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Slots;
@@ -19,8 +20,8 @@ public sealed class TeamErasingTests
     [Fact]
     public async Task The_first_node_of_each_team_sweeps_it_and_the_next_one_takes_over()
     {
-        await using var cluster = new InProcessCluster(nodes: 6);
-        cluster.InitializeAsync = () => MakeTwoTeamsAsync(cluster);
+        await using var cluster = new TestCluster(new TestStore.Nodes(6));
+        cluster.Initialize = first => MakeTwoTeamsAsync(cluster, first);
 
         // Orleans' cleanup of the membership would delete the roll call, and so add a tombstone.
         cluster.Configure = static silo => silo
@@ -47,8 +48,8 @@ public sealed class TeamErasingTests
     [Fact]
     public async Task Each_team_lets_its_own_states_expire()
     {
-        await using var cluster = new InProcessCluster(nodes: 6);
-        cluster.InitializeAsync = () => MakeTwoTeamsAsync(cluster);
+        await using var cluster = new TestCluster(new TestStore.Nodes(6));
+        cluster.Initialize = first => MakeTwoTeamsAsync(cluster, first);
         cluster.Configure = static silo => silo.AddCasPaxosGrainStorageAsDefault(
             static (CasPaxosGrainStorageOptions options) => options.ExpireAfter = TimeSpan.FromSeconds(15));
         await cluster.StartAsync(0, 1, 2, 3, 4, 5);
@@ -69,9 +70,10 @@ public sealed class TeamErasingTests
             .Any(job => job.Name.StartsWith("expiry sweep", StringComparison.Ordinal) && job.LastSuccess > written)));
     }
 
-    private static async Task<Configuration> MakeTwoTeamsAsync(InProcessCluster cluster)
+    private static async Task<Configuration> MakeTwoTeamsAsync(TestCluster cluster, TestSilo first)
     {
-        var peers = new PeerOptions { Security = new() { Secrets = static () => [InProcessCluster.Secret] } };
+        _ = first.StartAsync(); // This init reaches all nodes over the network.
+        var peers = new PeerOptions { Security = new() { Secrets = static () => [TestNodes.ClusterSecret] } };
         var stores = Enumerable.Range(0, 6)
             .Select(slot => new GrpcSlotStore(new Uri(cluster.AddressOf(slot)), slot, peers)).ToList();
         var init = new ClusterInit(PrepareQuorum: null, AcceptQuorum: null, Resume: true, AllowSharedServer: true);

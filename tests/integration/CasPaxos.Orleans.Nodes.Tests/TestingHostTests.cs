@@ -2,6 +2,7 @@ using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.TestingHost;
+using static CasPaxos.Orleans.Testing.TestDefaults;
 
 namespace CasPaxos.Orleans.Nodes.Tests;
 
@@ -14,7 +15,7 @@ public sealed class TestingHostTests
         var builder = new InProcessTestClusterBuilder(1);
         builder.Options.ConfigureFileLogging = false;
         await using var nodes = await builder.UseCasPaxosClusterAsync();
-        await using var cluster = builder.ConfigureSilo((_, silo) => InProcessCluster.BePatient(silo)).Build();
+        await using var cluster = builder.ConfigureSilo((_, silo) => silo.BeCheap().BePatient()).Build();
         await cluster.DeployAsync();
         AssertOurs(cluster.GetSiloServiceProvider());
 
@@ -97,7 +98,7 @@ public sealed class TestingHostTests
 
     private sealed class Patient : ISiloConfigurator
     {
-        public void Configure(ISiloBuilder siloBuilder) => InProcessCluster.BePatient(siloBuilder)
+        public void Configure(ISiloBuilder siloBuilder) => siloBuilder.BeCheap().BePatient()
             .Configure<ReminderOptions>(options => options.MinimumReminderPeriod = TimeSpan.FromSeconds(1));
     }
 }

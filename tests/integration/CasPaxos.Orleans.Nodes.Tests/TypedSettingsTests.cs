@@ -1,4 +1,5 @@
 using System.Globalization;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Orleans.Validation;
 
 namespace CasPaxos.Orleans.Nodes.Tests;
@@ -118,6 +119,6 @@ public sealed class TypedSettingsTests
     private static SettingsHost Silo(params string[] settings) => SettingsHost.Silo(
     [
         "CasPaxos:Cluster:Nodes:0=http://127.0.0.1:7070", $"{Storage}:ProviderType=CasPaxos",
-        $"CasPaxos:Cluster:ClusterSecrets:0={InProcessCluster.Secret}", .. settings,
+        $"CasPaxos:Cluster:ClusterSecrets:0={TestNodes.ClusterSecret}", .. settings,
     ]);
 }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -16,46 +17,42 @@ public sealed class SharedNode : IAsyncLifetime
 
     private const string ClientSecret = "a secret of clients that are only tests";
 
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("caspaxos-deployments-");
-    private IHost _node = null!;
+    private readonly TestCluster _node =
+        new(new ClusterSpec { Store = new TestStore.Nodes(1), ServiceId = OwnId, ClusterId = OwnId });
 
-    public string Address { get; } = $"http://127.0.0.1:{FreePorts.Next()}";
+    public string Address => _node.AddressOf(0);
 
     public async ValueTask InitializeAsync()
     {
-        _node = Build(Address, OwnId, OwnId, silo => silo.Configure<CasPaxosClusterOptions>(options =>
-        {
-            (options.Node, options.DataDirectory, options.AllowAnyFileSystem) = (Address, _folder.FullName, true);
-            options.ClientSecrets.Add(ClientSecret);
-        }));
-        await _node.Services.InitializeCasPaxosAsync();
-        await _node.StartAsync();
+        _node.Configure = static silo =>
+            silo.Configure<CasPaxosClusterOptions>(static options => options.ClientSecrets.Add(ClientSecret));
+        await _node.StartAsync(0);
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await _node.StopAsync();
-        _node.Dispose();
-        _folder.Delete(recursive: true);
-    }
+    public ValueTask DisposeAsync() => _node.DisposeAsync();
 
     /// <summary>Starts a cluster of one silo that has every provider.</summary>
     internal Task<Deployment> StartAsync(string serviceId, string clusterId) =>
         StartAsync(Address, serviceId, clusterId);
 
-    internal static async Task<Deployment> StartAsync(string node, string serviceId, string clusterId)
-    {
-        var host = Build(node, serviceId, clusterId, silo => silo
-            .UseCasPaxosGrainDirectoryAsDefault()
-            .UseTransactions()
-            .AddCasPaxosLogConsistencyProviderAsDefault()
-            .UseCasPaxosDurableJobs()
-            .Configure<DurableJobsOptions>(jobs => jobs.ShouldRetry = (_, _) => DateTimeOffset.UtcNow.AddSeconds(1))
-            .Configure<ReminderOptions>(reminders => reminders.MinimumReminderPeriod = TimeSpan.FromSeconds(1))
-            .Services.AddSingleton<ConcurrentQueue<string>>());
-        await host.StartAsync();
-        return new(host);
-    }
+    internal static async Task<Deployment> StartAsync(string node, string serviceId, string clusterId) =>
+        new(await TestSilo.StartAsync(new()
+        {
+            Store = new TestStore.Custom(),
+            ServiceId = serviceId,
+            ClusterId = clusterId,
+            Configure = silo => silo
+                .UseCasPaxosCluster(options =>
+                {
+                    options.Nodes.Add(node);
+                    options.ClusterSecrets.Add(TestNodes.ClusterSecret);
+                })
+                .UseCasPaxosGrainDirectoryAsDefault().UseTransactions()
+                .AddCasPaxosLogConsistencyProviderAsDefault().UseCasPaxosDurableJobs()
+                .Configure<DurableJobsOptions>(one => one.ShouldRetry = (_, _) => DateTimeOffset.UtcNow.AddSeconds(1))
+                .Configure<ReminderOptions>(reminders => reminders.MinimumReminderPeriod = TimeSpan.FromSeconds(1))
+                .Services.AddSingleton<ConcurrentQueue<string>>(),
+        }));
 
     internal IHost BuildClient(string serviceId, string clusterId, TimeSpan patience)
     {
@@ -71,30 +68,13 @@ public sealed class SharedNode : IAsyncLifetime
             .UseConnectionRetryFilter((_, _) => Task.FromResult(false)));
         return builder.Build();
     }
-
-    private static IHost Build(string node, string serviceId, string clusterId, Action<ISiloBuilder> more)
-    {
-        var builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Logging.ClearProviders();
-        builder.UseOrleans(silo => more(InProcessCluster.BePatient(silo)
-            .ConfigureEndpoints(IPAddress.Loopback, FreePorts.Next(), FreePorts.Next())
-            .Configure<ClusterOptions>(ids => (ids.ServiceId, ids.ClusterId) = (serviceId, clusterId))
-            .UseCasPaxosCluster(options =>
-            {
-                options.Nodes.Add(node);
-                options.ClusterSecrets.Add(InProcessCluster.Secret);
-            })));
-        return builder.Build();
-    }
 }
 
 /// <summary>A running silo.</summary>
-internal sealed class Deployment(IHost host) : IAsyncDisposable
+internal sealed class Deployment(TestSilo silo) : IAsyncDisposable
 {
-    private bool _hasEnded;
-
     public T Get<T>()
-        where T : notnull => host.Services.GetRequiredService<T>();
+        where T : notnull => silo.Get<T>();
 
     public T Grain<T>()
         where T : IGrainWithStringKey => Get<IGrainFactory>().GetGrain<T>("grain");
@@ -104,13 +84,5 @@ internal sealed class Deployment(IHost host) : IAsyncDisposable
 
     public Task RunsAsync(string name) => Eventually.HoldsAsync(() => Task.FromResult(HasRun(name)));
 
-    public async ValueTask DisposeAsync()
-    {
-        if (!_hasEnded)
-        {
-            _hasEnded = true;
-            await host.StopAsync();
-            await ((IAsyncDisposable)host).DisposeAsync();
-        }
-    }
+    public ValueTask DisposeAsync() => silo.DisposeAsync();
 }

@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Runtime.Placement;
 
@@ -12,7 +13,7 @@ public sealed class DepartureTests
     [InlineData(GrainDirectoryKind.Registers)]
     public async Task No_call_fails_while_a_silo_stops(GrainDirectoryKind directory)
     {
-        await using var cluster = new InProcessCluster(nodes: 1);
+        await using var cluster = new TestCluster(new TestStore.Nodes(1));
         cluster.Configure = silo => silo
             .Configure<CasPaxosClusterOptions>(options => options.GrainDirectory = directory)
             .AddIncomingGrainCallFilter(static async call =>
@@ -22,7 +23,7 @@ public sealed class DepartureTests
                 await call.Invoke();
             });
         await cluster.StartAsync(0, 1);
-        var notes = Enumerable.Range(0, 300).Select(key => cluster.GrainsOf(0).GetGrain<INoteGrain>($"{key}")).ToList();
+        var notes = Enumerable.Range(0, 300).Select(key => cluster[0].Client.GetGrain<INoteGrain>($"{key}")).ToList();
         var leaving = cluster[1].GetRequiredService<ILocalSiloDetails>().SiloAddress;
         await Task.Delay(TimeSpan.FromSeconds(1)); // The manifests arrive.
         RequestContext.Set(IPlacementDirector.PlacementHintKey, leaving);

@@ -1,5 +1,6 @@
 using CasPaxos.Orleans.Failover;
 using CasPaxos.Orleans.Overviews;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -51,9 +52,9 @@ public sealed class GuardTests : IDisposable
     private static IReadOnlyList<string> ReportedWarnings(IServiceProvider silo) =>
         silo.GetServices<SetupPart>().Aggregate(new SiloSetup(), static (setup, part) => part(setup)).Warnings;
 
-    private async Task<InProcessCluster> StartAsync(Action<ISiloBuilder> configure, params int[] silos)
+    private async Task<TestCluster> StartAsync(Action<ISiloBuilder> configure, params int[] silos)
     {
-        var cluster = new InProcessCluster(nodes: 1)
+        var cluster = new TestCluster(new TestStore.Nodes(1))
         {
             Configure = silo => configure(silo.ConfigureLogging(logging => logging.AddProvider(_log))),
         };

@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Admin;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -10,7 +11,7 @@ public sealed class OperatorEvictionTests
     public async Task An_operator_evicts_a_living_silo_but_not_the_only_node_or_the_last_silo()
     {
         var told = new Survivor();
-        await using var cluster = new InProcessCluster(nodes: 1);
+        await using var cluster = new TestCluster(new TestStore.Nodes(1));
         cluster.Configure = silo => silo.Services.AddSingleton<IFatalErrorHandler>(told);
         await cluster.StartAsync(0, 1);
         var admin = cluster[0].GetRequiredService<CasPaxosAdmin>();

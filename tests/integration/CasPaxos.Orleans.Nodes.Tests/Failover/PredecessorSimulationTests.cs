@@ -60,6 +60,7 @@ public sealed class PredecessorSimulationTests
     [Theory]
     [MemberData(nameof(Mutants))]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public void A_mutant_is_caught(string name)
     {
         var (mutant, violation) = All.Single(one => one.Mutant.Name == name);

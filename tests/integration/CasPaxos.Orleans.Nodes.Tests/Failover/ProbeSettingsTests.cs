@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Failover;
+using CasPaxos.Orleans.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 
@@ -10,7 +11,7 @@ public sealed class ProbeSettingsTests
     private const string Limit = "CasPaxos:Cluster:PauseLimit";
 
     private static readonly string[] Cluster =
-        ["CasPaxos:Cluster:Nodes:0=http://127.0.0.1:1", $"CasPaxos:Cluster:ClusterSecrets:0={InProcessCluster.Secret}"];
+        ["CasPaxos:Cluster:Nodes:0=http://127.0.0.1:1", $"CasPaxos:Cluster:ClusterSecrets:0={TestNodes.ClusterSecret}"];
 
     [Theory]
     [InlineData("9s", 3, 3, 6, true)]

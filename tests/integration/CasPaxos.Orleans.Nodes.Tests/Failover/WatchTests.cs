@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using CasPaxos.Orleans.Failover;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -16,7 +17,7 @@ public sealed class WatchTests
     public async Task A_refused_request_is_carried_out_when_its_obstacle_is_gone()
     {
         // With such probes, Orleans does not ask for any eviction itself.
-        await using var cluster = new InProcessCluster(nodes: 1);
+        await using var cluster = new TestCluster(new TestStore.Nodes(1));
         cluster.Configure = static silo =>
             silo.Configure<ClusterMembershipOptions>(static probes => probes.ProbeTimeout = TimeSpan.FromMinutes(30));
         await cluster.StartAsync(0);
@@ -39,7 +40,7 @@ public sealed class WatchTests
     public async Task Silos_hear_each_other_and_stop_on_an_Orleans_that_keeps_its_calls_elsewhere()
     {
         using var log = new RecordingLogger();
-        await using var cluster = new InProcessCluster(nodes: 1);
+        await using var cluster = new TestCluster(new TestStore.Nodes(1));
         cluster.Configure = silo => silo.ConfigureLogging(logging => logging.AddProvider(log))
             .Services.AddSingleton<LoadedOrleans, OrleansWithoutCallbacks>();
         await cluster.StartAsync(0, 1);
@@ -61,7 +62,7 @@ public sealed class WatchTests
     {
         using var silent = new TcpListener(IPAddress.Loopback, FreePorts.Next());
         silent.Start();
-        await using var cluster = new InProcessCluster(nodes: 1);
+        await using var cluster = new TestCluster(new TestStore.Nodes(1));
         await cluster.StartAsync(0);
         var stale = await AddAsync(
             cluster[0].GetRequiredService<IMembershipTable>(),

@@ -102,6 +102,7 @@ public sealed class RestartRuleTests
     [Theory]
     [MemberData(nameof(Mutants))]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public void A_mutant_is_caught(string name)
     {
         var (mutant, violation) = All.Single(one => one.Mutant.Name == name);

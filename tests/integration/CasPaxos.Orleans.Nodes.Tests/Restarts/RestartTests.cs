@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Health;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -11,14 +12,15 @@ namespace CasPaxos.Orleans.Nodes.Tests;
 public sealed class RestartTests
 {
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_node_with_a_quorum_is_ready_only_when_the_others_reach_it_and_it_has_caught_up()
     {
-        await using var cluster = new InProcessCluster(nodes: 3);
+        await using var cluster = new TestCluster(new TestStore.Nodes(3));
         await using var name = PutBehindProxy(cluster, node: 2);
         await cluster.StartAsync(0, 1, 2);
         await UntilReadyAsync(cluster[2]);
         await cluster.StopAsync(2);
-        await cluster.GrainsOf(0).GetGrain<INoteGrain>("missed").WriteAsync("text");
+        await cluster[0].Client.GetGrain<INoteGrain>("missed").WriteAsync("text");
         var missedAt = DateTimeOffset.UtcNow;
 
         name.Mode = ProxyMode.Refuse;
@@ -40,7 +42,7 @@ public sealed class RestartTests
     [Trait("Category", "Slow")]
     public async Task A_node_that_has_given_up_waiting_warns_until_all_silos_reach_it()
     {
-        await using var cluster = new InProcessCluster(nodes: 3);
+        await using var cluster = new TestCluster(new TestStore.Nodes(3));
         await using var name = PutBehindProxy(cluster, node: 2);
         await cluster.StartAsync(0, 1, 2);
         await UntilReadyAsync(cluster[2]);
@@ -66,7 +68,7 @@ public sealed class RestartTests
     [Trait("Category", "Slow")]
     public async Task A_stopping_node_keeps_the_quorum_until_a_spare_has_replaced_the_lost_one()
     {
-        await using var cluster = new InProcessCluster(nodes: 3, spares: 1);
+        await using var cluster = new TestCluster(new TestStore.Nodes(3, spares: 1));
         cluster.Configure = static silo => AddChecks(silo).Configure<CasPaxosClusterOptions>(
             static options => (options.StopDelayMax, options.ReplaceAfter) =
                 (TimeSpan.FromHours(1), TimeSpan.FromSeconds(45))); // Longer than a node waits without the delay.
@@ -76,7 +78,7 @@ public sealed class RestartTests
 
         await cluster.StopAsync(2).WaitAsync(TimeSpan.FromMinutes(5));
 
-        await cluster.GrainsOf(1).GetGrain<INoteGrain>("after").WriteAsync("text");
+        await cluster[1].Client.GetGrain<INoteGrain>("after").WriteAsync("text");
         var after = (RegisterHealth)(await UntilReadyAsync(cluster[3])).Data["service"];
         Assert.True(after is { HasQuorum: true, Epoch: > 1 });
     }
@@ -84,7 +86,7 @@ public sealed class RestartTests
     [Fact]
     public async Task A_silo_whose_process_survives_a_fatal_error_is_not_live()
     {
-        await using var cluster = new InProcessCluster(nodes: 1);
+        await using var cluster = new TestCluster(new TestStore.Nodes(1));
         var survivor = new Survivor();
         cluster.Configure = silo =>
         {
@@ -106,7 +108,7 @@ public sealed class RestartTests
     [Trait("Category", "Slow")]
     public async Task An_evicted_silo_is_not_live_although_the_application_has_its_own_handler()
     {
-        await using var cluster = new InProcessCluster(nodes: 1);
+        await using var cluster = new TestCluster(new TestStore.Nodes(1));
         cluster.Configure = static silo => AddChecks(silo).Services.AddSingleton<IFatalErrorHandler, Survivor>()
             .Configure<ClusterMembershipOptions>(static one => one.TableRefreshTimeout = TimeSpan.FromSeconds(1));
         await cluster.StartAsync(0, 1);
@@ -127,7 +129,7 @@ public sealed class RestartTests
     }
 
     /// <summary>The proxy stands for the node's name, which others may fail to resolve.</summary>
-    private static TcpProxy PutBehindProxy(InProcessCluster cluster, int node)
+    private static TcpProxy PutBehindProxy(TestCluster cluster, int node)
     {
         var real = cluster.AddressOf(node);
         var name = new TcpProxy(new Uri(real).Port);

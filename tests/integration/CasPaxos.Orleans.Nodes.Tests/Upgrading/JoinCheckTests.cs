@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
@@ -10,7 +11,7 @@ public sealed class JoinCheckTests
     [Fact]
     public async Task A_silo_stays_out_of_the_membership_until_the_older_one_has_stopped()
     {
-        await using var cluster = new InProcessCluster(nodes: 1) { Configure = Publish("0.8.3245+2300610") };
+        await using var cluster = new TestCluster(new TestStore.Nodes(1)) { Configure = Publish("0.8.3245+2300610") };
         await cluster.StartAsync(0);
         cluster.Configure = Publish("0.7.2950+562cf8c");
         await cluster.StartAsync(1);
@@ -34,7 +35,7 @@ public sealed class JoinCheckTests
     [Fact]
     public async Task A_node_publishes_all_that_release_0_8_reads()
     {
-        await using var cluster = new InProcessCluster(nodes: 1);
+        await using var cluster = new TestCluster(new TestStore.Nodes(1));
         await cluster.StartAsync(0);
 
         var manifest = cluster[0].GetRequiredService<IClusterManifestProvider>().LocalGrainManifest;

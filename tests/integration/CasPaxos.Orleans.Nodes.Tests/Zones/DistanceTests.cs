@@ -1,5 +1,6 @@
 using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Membership;
 using CasPaxos.Testing;
@@ -18,11 +19,9 @@ public sealed class DistanceTests
     public async Task Transactions_streams_backups_catch_up_and_healing_work_with_default_timeouts()
     {
         await using var scope = new TestScope();
-        var cluster = new ZonedCluster(scope, "abcc", members: 3, trip: TimeSpan.FromMilliseconds(190))
-        {
-            Configure = static silo => silo.UseTransactions().AddCasPaxosStreams("events")
-                .Configure<CasPaxosClusterOptions>(static own => own.ReplaceAfter = TimeSpan.FromSeconds(5)),
-        };
+        var cluster = new ZonedCluster(scope, "abcc", members: 3, trip: TimeSpan.FromMilliseconds(190));
+        cluster.Silos.Configure = static silo => silo.UseTransactions().AddCasPaxosStreams("events")
+            .Configure<CasPaxosClusterOptions>(static own => own.ReplaceAfter = TimeSpan.FromSeconds(5));
         await cluster.InitializeAsync();
 
         await TransactAsync(cluster);
@@ -31,15 +30,15 @@ public sealed class DistanceTests
             .BackupAsync(scope.PathOf("backup.jsonl"), new() { RequireOneMoment = true });
         Assert.True(backup is { Moment: not null, Registers: > 0 });
 
-        await cluster.StopAsync(2);
+        await cluster.Silos.StopAsync(2);
         var registers = cluster[0].GetRequiredService<IRegisterClient>();
         await Parallel.ForAsync(0, Missed, new ParallelOptions { MaxDegreeOfParallelism = 200 }, async (i, stop) =>
             Assert.IsType<Outcome.Applied>(await registers.PutAsync(new($"missed/{i}"), "v"u8.ToArray(), stop)));
-        await cluster.StartAsync(2);
+        await cluster.Silos.StartAsync(2);
         await Eventually.ReachedAsync(() => CountAsync(cluster, node: 2), static rows => rows == Missed);
 
-        await cluster.StartAsync(3);
-        await cluster.StopAsync(2);
+        await cluster.Silos.StartAsync(3);
+        await cluster.Silos.StopAsync(2);
         var members = cluster[0].GetRequiredService<IRegisterCluster>();
         await Eventually.ReachedAsync(() => members.ReadAsync(), static seen => seen.Epoch >= 3);
         Assert.Equal(Missed, await Eventually.ReachedAsync(() => CountAsync(cluster, node: 3), static n => n >= 0));
@@ -49,14 +48,14 @@ public sealed class DistanceTests
     private static async Task TransactAsync(ZonedCluster cluster)
     {
         var grains = Enumerable.Range(0, 3)
-            .Select(silo => cluster.GrainsOf(silo).GetGrain<ITalliedGrain>(silo)).ToList();
+            .Select(silo => cluster[silo].Client.GetGrain<ITalliedGrain>(silo)).ToList();
         await Task.WhenAll(grains.Select(static grain => grain.ReadAsync()));
         for (var silo = 0; silo < 3; silo++)
         {
             await cluster[silo].GetRequiredService<ITransactionClient>().RunTransaction(
                 TransactionOption.Create,
                 () => Task.WhenAll(Enumerable.Range(0, 3)
-                    .Select(key => cluster.GrainsOf(silo).GetGrain<ITalliedGrain>(key).AddAsync($"{silo}"))));
+                    .Select(key => cluster[silo].Client.GetGrain<ITalliedGrain>(key).AddAsync($"{silo}"))));
         }
 
         Assert.All(await Task.WhenAll(grains.Select(static one => one.ReadAsync())), one => Assert.Equal("012", one));

@@ -15,6 +15,7 @@ public sealed class ZoneReturnTests
     private static readonly RegisterKey Watched = new("watched");
 
     [Fact]
+    [Trait("Category", "Slow")]
     public Task Old_grains_observers_and_subscriptions_work_after_the_gateway_of_the_zone_has_returned() =>
         RunAsync(
             leave: static cluster => Task.Run(cluster.GatewayOf(1).StopListening),
@@ -24,7 +25,7 @@ public sealed class ZoneReturnTests
     [Fact]
     [Trait("Category", "Slow")]
     public Task Old_grains_observers_and_subscriptions_work_after_each_restart_of_the_zones_silo() =>
-        RunAsync(static cluster => cluster.StopAsync(1), static cluster => cluster.StartAsync(1), rounds: 2);
+        RunAsync(static zoned => zoned.Silos.StopAsync(1), static zoned => zoned.Silos.StartAsync(1), rounds: 2);
 
     private static async Task RunAsync(Func<ZonedCluster, Task> leave, Func<ZonedCluster, Task> comeBack, int rounds)
     {
@@ -69,7 +70,7 @@ public sealed class ZoneReturnTests
     private static async Task<ZonedCluster> StartAsync(TestScope scope)
     {
         var cluster = new ZonedCluster(scope, "ab", members: 1);
-        cluster.Configure = static silo => InProcessCluster.BePatient(silo)
+        cluster.Silos.Configure = static silo => silo
             .AddCasPaxosStreams("events")
 
             // A silo that holds messages back must not be saved by the time at which it forgets the client.
@@ -78,7 +79,7 @@ public sealed class ZoneReturnTests
             // A call to the subscriber can be lost with the cut connection, and is repeated only after this time.
             .Configure<SiloMessagingOptions>(static options => options.ResponseTimeout = TimeSpan.FromSeconds(30));
         await cluster.InitializeAsync();
-        await cluster.StartAsync(1);
+        await cluster.Silos.StartAsync(1);
         return cluster;
     }
 

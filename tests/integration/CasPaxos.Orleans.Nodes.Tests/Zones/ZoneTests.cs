@@ -1,4 +1,5 @@
 using System.Net;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Orleans.Zones;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
@@ -25,7 +26,7 @@ public sealed class ZoneTests
         // A silo places grains on another only after it has fetched that one's manifest, which it does by itself.
         await Eventually.HoldsAsync(() => Task.FromResult(Enumerable.Range(0, 3).All(silo =>
             cluster[silo].GetRequiredService<IClusterManifestProvider>().Current.Silos.Count == 3)));
-        Assert.Equal("silo-1 silo-2", await PlaceAsync(cluster.GrainsOf(1)));
+        Assert.Equal("silo-1 silo-2", await PlaceAsync(cluster[1].Client));
         Assert.Equal("silo-0", await PlaceAsync(ofA));
         Assert.Equal("silo-1 silo-2", await PlaceAsync(ofB));
         Assert.Contains("b", await Task.WhenAll(Enumerable.Range(0, 60)
@@ -35,7 +36,7 @@ public sealed class ZoneTests
 
         RequestContext.Set(
             IPlacementDirector.PlacementHintKey, cluster[2].GetRequiredService<ILocalSiloDetails>().SiloAddress);
-        Assert.Equal("silo-2", await PlaceAsync(cluster.GrainsOf(0)));
+        Assert.Equal("silo-2", await PlaceAsync(cluster[0].Client));
     }
 
     [Fact]
@@ -93,16 +94,15 @@ public sealed class ZoneTests
         await cluster.InitializeAsync();
 
         Use(static _ => { });
-        var refusal = await cluster.RefuseAsync(2);
+        var refusal = await cluster.Silos.RefuseAsync(2);
         Use(static options => options.GrainDirectory = GrainDirectoryKind.Orleans);
-        await cluster.StartAsync(1);
+        await cluster.Silos.StartAsync(1);
 
         Assert.Contains("With PlaceGrainsInCallerZone, set GrainDirectory to Orleans", refusal);
-        Assert.Equal("silo-1", await PlaceAsync(cluster.GrainsOf(1)));
-        Assert.NotEmpty(await PlaceAsync(cluster.GrainsOf(0)));
+        Assert.Equal("silo-1", await PlaceAsync(cluster[1].Client));
+        Assert.NotEmpty(await PlaceAsync(cluster[0].Client));
 
-        void Use(Action<CasPaxosClusterOptions> change) =>
-            cluster.Configure = silo => InProcessCluster.BePatient(silo).Configure(change);
+        void Use(Action<CasPaxosClusterOptions> change) => cluster.Silos.Configure = silo => silo.Configure(change);
     }
 
     [Theory]
@@ -110,7 +110,7 @@ public sealed class ZoneTests
     [InlineData("a", "later registers RandomPlacement")]
     public async Task A_silo_refuses_the_setting_where_it_would_have_no_effect(string zone, string reason)
     {
-        await using var cluster = new InProcessCluster(nodes: 1);
+        await using var cluster = new TestCluster(new TestStore.Nodes(1));
         cluster.Configure = silo => silo
             .Configure<CasPaxosClusterOptions>(own => (own.PlaceGrainsInCallerZone, own.Zone) = (true, zone))
             .Services.AddSingleton<PlacementStrategy, RandomPlacement>();
@@ -128,7 +128,7 @@ public sealed class ZoneTests
         foreach (var zone in (string[])["a", "b"])
         {
             var builder = Host.CreateEmptyApplicationBuilder(null);
-            builder.UseOrleans(silo => InProcessCluster.BePatient(silo)
+            builder.UseOrleans(silo => silo.BeCheap().BePatient()
                 .ConfigureEndpoints(IPAddress.Loopback, scope.NextPort(), scope.NextPort())
                 .Configure<global::Orleans.Configuration.SiloOptions>(names => names.SiloName = zone)
                 .UseCasPaxosClustering(options => Configure(options, zone))
@@ -157,15 +157,11 @@ public sealed class ZoneTests
         TestScope scope, string zones, Action<ISiloBuilder>? more = null, PlacementStrategy? placement = null)
     {
         var cluster = new ZonedCluster(scope, zones, members: 1) { Placement = placement };
-        cluster.Configure = silo =>
-        {
-            InProcessCluster.BePatient(silo);
-            more?.Invoke(silo);
-        };
+        cluster.Silos.Configure += more;
         await cluster.InitializeAsync();
         for (var silo = 1; silo < zones.Length; silo++)
         {
-            await cluster.StartAsync(silo);
+            await cluster.Silos.StartAsync(silo);
         }
 
         return cluster;

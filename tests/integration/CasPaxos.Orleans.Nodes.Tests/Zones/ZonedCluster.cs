@@ -1,4 +1,5 @@
 using System.Net;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -7,28 +8,25 @@ using Orleans.Configuration;
 
 namespace CasPaxos.Orleans.Nodes.Tests.Zones;
 
-/// <summary>
-/// Silos in this process, with default settings. Others reach each of their ports through a proxy, which can delay or
-/// refuse.
-/// </summary>
+/// <summary>Nodes in zones. Others reach each of their ports through a proxy, which can delay or refuse.</summary>
 internal sealed class ZonedCluster
 {
     private const string ClientSecret = "a secret of clients that are only tests";
 
-    private readonly TestScope _scope;
     private readonly int _members;
     private readonly Machine[] _machines;
-    private readonly Dictionary<int, IHost> _running = [];
 
     /// <param name="scope">Ends the silos and the clients.</param>
     /// <param name="zones">A letter for each silo.</param>
     /// <param name="members">How many of the first silos have replicas. The others are spares.</param>
-    /// <param name="trip">The round trip between any two silos.</param>
+    /// <param name="trip">The round trip between any two silos. With one, the silos keep their real timeouts.</param>
     public ZonedCluster(TestScope scope, string zones, int members, TimeSpan trip = default)
     {
-        (_scope, _members) = (scope, members);
+        _members = members;
         _machines = [.. zones.Select(zone => new Machine($"{zone}", Open(trip), Open(trip), Open(default)))];
-        scope.AddSilo(this, _ => Task.WhenAll(_running.Keys.ToList().Select(StopAsync)));
+        Silos = new(
+            new() { Store = new TestStore.Custom(), IsPatient = trip == default, Log = Log, ConfigureByNumber = Place },
+            scope);
 
         Port Open(TimeSpan delay)
         {
@@ -37,59 +35,29 @@ internal sealed class ZonedCluster
         }
     }
 
-    /// <summary>Adds to the silos that start from now on.</summary>
-    public Action<ISiloBuilder>? Configure { get; set; }
+    public TestCluster Silos { get; }
 
     /// <summary>The application's default placement, which must be registered before the cluster.</summary>
     public PlacementStrategy? Placement { get; init; }
 
     public RecordingLogger Log { get; } = new();
 
-    public IServiceProvider this[int silo] => _running[silo].Services;
-
-    public IGrainFactory GrainsOf(int silo) => this[silo].GetRequiredService<IGrainFactory>();
+    public TestSilo this[int silo] => Silos[silo];
 
     public TcpProxy GatewayOf(int silo) => _machines[silo].Gateway.Proxy;
 
     public string AddressOf(int silo) => $"http://127.0.0.1:{_machines[silo].Node.Proxy.Port}";
 
     /// <summary>Starts the members, and initialises the cluster.</summary>
-    public async Task InitializeAsync()
+    public Task InitializeAsync()
     {
-        var hosts = Enumerable.Range(0, _members).Select(Build).ToList();
-        var others = Task.WhenAll(hosts.Skip(1).Select(static host => host.StartAsync()));
         _machines[0].Node.Proxy.StopListening(); // The init would take the proxy for a running node.
-        await Eventually.HoldsAsync(async () =>
+        Silos.Initialize = async first =>
         {
-            try
-            {
-                return await hosts[0].Services.InitializeCasPaxosAsync() is not null;
-            }
-            catch (SlotStoreException failure) when (failure.MayPass)
-            {
-                return false; // Another node does not listen yet.
-            }
-        });
-        _machines[0].Node.Proxy.ListenAgain();
-        await Task.WhenAll(hosts[0].StartAsync(), others);
-    }
-
-    public Task StartAsync(int silo) => Build(silo).StartAsync();
-
-    /// <summary>Starts a silo that must refuse its settings, and returns the reason.</summary>
-    public async Task<string> RefuseAsync(int silo)
-    {
-        var host = Build(silo);
-        _running.Remove(silo);
-        await using var disposal = (IAsyncDisposable)host;
-        return (await Assert.ThrowsAsync<OrleansConfigurationException>(() => host.StartAsync())).Message;
-    }
-
-    public async Task StopAsync(int silo)
-    {
-        _running.Remove(silo, out var host);
-        await host!.StopAsync();
-        await ((IAsyncDisposable)host).DisposeAsync();
+            await first.InitializeCasPaxosAsync();
+            _machines[0].Node.Proxy.ListenAgain();
+        };
+        return Silos.StartAsync([.. Enumerable.Range(0, _members)]);
     }
 
     public async Task<IHost> ConnectAsync(
@@ -106,43 +74,37 @@ internal sealed class ZonedCluster
                 (options.Zone, options.StartTimeout) = (zone, TimeSpan.FromMinutes(3));
             }));
         builder.UseOrleansClient(client => more?.Invoke(client));
-        var host = _scope.AddClient(builder.Build(), static host => host.StopAsync());
+        var host = Silos.Scope.AddClient(builder.Build(), static host => host.StopAsync());
         await host.StartAsync();
         return host;
     }
 
-    private IHost Build(int number)
+    private void Place(ISiloBuilder silo, int number)
     {
-        var (builder, machine) = (Host.CreateEmptyApplicationBuilder(null), _machines[number]);
-        builder.Logging.AddProvider(Log).SetMinimumLevel(LogLevel.Warning);
-        builder.UseOrleans(silo =>
+        var machine = _machines[number];
+        if (Placement is not null)
         {
-            if (Placement is not null)
-            {
-                silo.Services.AddSingleton(Placement);
-            }
+            silo.Services.AddSingleton(Placement);
+        }
 
-            silo.Configure<SiloOptions>(names => names.SiloName = $"silo-{number}");
-            silo.Configure<EndpointOptions>(ports =>
-            {
-                ports.AdvertisedIPAddress = IPAddress.Loopback;
-                (ports.SiloPort, ports.GatewayPort) = (machine.Silo.Proxy.Port, machine.Gateway.Proxy.Port);
-                ports.SiloListeningEndpoint = new(IPAddress.Loopback, machine.Silo.Inner);
-                ports.GatewayListeningEndpoint = new(IPAddress.Loopback, machine.Gateway.Inner);
-            });
-            silo.UseCasPaxosCluster(options =>
-            {
-                Enumerable.Range(0, _members).Select(AddressOf).ToList().ForEach(options.Nodes.Add);
-                (options.Node, options.Listen) = (AddressOf(number), $"127.0.0.1:{machine.Node.Inner}");
-                (options.Zone, options.DataDirectory) = (machine.Zone, _scope.PathOf($"data{number}"));
-                options.ClusterSecrets.Add(InProcessCluster.Secret);
-                options.ClientSecrets.Add(ClientSecret);
-                options.PlaceGrainsInCallerZone = options.CanBeSpare = true;
-                options.AllowSharedServer = options.AllowAnyFileSystem = true;
-            });
-            Configure?.Invoke(silo);
+        silo.Configure<SiloOptions>(names => names.SiloName = $"silo-{number}");
+        silo.Configure<EndpointOptions>(ports =>
+        {
+            ports.AdvertisedIPAddress = IPAddress.Loopback;
+            (ports.SiloPort, ports.GatewayPort) = (machine.Silo.Proxy.Port, machine.Gateway.Proxy.Port);
+            ports.SiloListeningEndpoint = new(IPAddress.Loopback, machine.Silo.Inner);
+            ports.GatewayListeningEndpoint = new(IPAddress.Loopback, machine.Gateway.Inner);
         });
-        return _running[number] = builder.Build();
+        silo.UseCasPaxosCluster(options =>
+        {
+            Enumerable.Range(0, _members).Select(AddressOf).ToList().ForEach(options.Nodes.Add);
+            (options.Node, options.Listen) = (AddressOf(number), $"127.0.0.1:{machine.Node.Inner}");
+            (options.Zone, options.DataDirectory) = (machine.Zone, Silos.DataOf(number));
+            options.ClusterSecrets.Add(TestNodes.ClusterSecret);
+            options.ClientSecrets.Add(ClientSecret);
+            options.PlaceGrainsInCallerZone = options.CanBeSpare = true;
+            options.AllowSharedServer = options.AllowAnyFileSystem = true;
+        });
     }
 
     private sealed record Port(int Inner, TcpProxy Proxy);
