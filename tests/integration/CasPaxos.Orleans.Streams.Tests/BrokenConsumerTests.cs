@@ -10,10 +10,10 @@ namespace CasPaxos.Orleans.Streams.Tests;
 /// <summary>What consumers that throw, hang or cannot activate cost the other streams of their queue.</summary>
 public sealed class BrokenConsumerTests
 {
-    private readonly TestStore.Memory _store = new();
     private readonly string _test = $"{Guid.NewGuid():N}"[..8];
     private readonly StreamId _healthy = StreamCluster.NewStream(NumberReaderGrain.Namespace);
     private readonly TaskCompletionSource _repair = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private TestStore.Memory _store = new();
 
     public BrokenConsumerTests() => BrokenReaderGrain.Repairs[_test] = _repair.Task;
 
@@ -49,6 +49,8 @@ public sealed class BrokenConsumerTests
     [Fact]
     public async Task A_stream_that_is_behind_is_refused_alone_until_it_holds_too_much()
     {
+        await using var clock = new RunningClock();
+        _store = new(clock);
         await using var silo = await StartAsync(
             static options => (options.BacklogBytesMax, options.HeldBytesMax) = (10_000, 20_000));
         var (broken, healthy) = (silo.Get<object>(Broken(0)), silo.Get<object>(_healthy));
@@ -66,7 +68,8 @@ public sealed class BrokenConsumerTests
         Assert.Contains("HeldBytesMax", all.Message, StringComparison.Ordinal);
         _repair.SetResult();
 
-        Task PassAsync(long index) => Eventually.HoldsAsync(async () => (await ReadProgressAsync()).Passed == index);
+        Task PassAsync(long index) =>
+            clock.HurryAsync(Eventually.HoldsAsync(async () => (await ReadProgressAsync()).Passed == index));
     }
 
     [Fact, Trait("Category", "Slow")]

@@ -56,7 +56,7 @@ public sealed class BusyQueueTests
         await stream.SubscribeAsync(inbox, StreamSubscriptionStartPosition.EarliestAvailable);
 
         await Eventually.HoldsAsync(() => Task.FromResult(inbox.Items.Count >= Events));
-        Assert.Equal(parcels, inbox.Items);
+        Assert.Equal(parcels.ConvertAll(Convert.ToBase64String), inbox.Items.ConvertAll(Convert.ToBase64String));
         var host = silo.Services.GetRequiredKeyedService<StreamHost>(SingleSilo.Provider);
         var root = (await host.Logs.GetLog(new QueueName(host.Provider, 0).Log).GetStateAsync())!.Root;
         Assert.Equal(Events / 4, root.Batches.Count(static batch => batch.Content.Manifest is not null));

@@ -70,14 +70,15 @@ public sealed class IdleSubscriberTests
     [Trait("Category", "Slow")]
     public async Task It_also_gets_them_if_its_stream_stays_quiet()
     {
-        await using var silo = await StartAsync(beginsEarliest: true);
+        await using var clock = new RunningClock();
+        await using var silo = await StartAsync(beginsEarliest: true, clock);
         var visit = new Visit(Start.None) { Throws = true, Resumes = true };
         await silo.PublishAsync(visit.Stream, 0, 2);
         await silo.DrainAsync();
         await Assert.ThrowsAsync<InvalidOperationException>(visit.On(silo).CloseAsync);
 
         visit.Throws = false;
-        await Task.Delay(Handshake.AnnouncementMax);
+        await clock.SkipAsync(Handshake.AnnouncementMax);
 
         Assert.Equal([0, 1], await visit.Inbox.WaitForAsync(1));
     }
@@ -133,7 +134,7 @@ public sealed class IdleSubscriberTests
     public async Task Each_start_gives_its_events_without_a_new_one(bool beginsEarliest)
     {
         await using var silo = await StartAsync(beginsEarliest);
-        foreach (var start in Enum.GetValues<Start>())
+        await Task.WhenAll(Enum.GetValues<Start>().Select(async start =>
         {
             var visit = new Visit(start);
             var replays = start is Start.Token or Start.Earliest || (start == Start.None && beginsEarliest);
@@ -146,7 +147,7 @@ public sealed class IdleSubscriberTests
             await silo.PublishAsync(visit.Stream, 2, 1);
             Assert.Equal(replays ? [0, 1, 2] : [2], await visit.Inbox.WaitForAsync(2));
             Assert.Empty(visit.Inbox.Errors);
-        }
+        }));
     }
 
     [Theory]
@@ -218,12 +219,13 @@ public sealed class IdleSubscriberTests
         Assert.Empty(await silo.Admin.ListDeadLettersAsync().ToListAsync());
     }
 
-    private static Task<SingleSilo> StartAsync(bool beginsEarliest = false) => new SingleSilo(new TestStore.Memory())
-    {
-        Agents = agents => agents.InitialSubscriptionStartPosition = beginsEarliest
-            ? StreamSubscriptionStartPosition.EarliestAvailable
-            : StreamSubscriptionStartPosition.Latest,
-    }.StartAsync();
+    private static Task<SingleSilo> StartAsync(bool beginsEarliest = false, TimeProvider? time = null) =>
+        new SingleSilo(new(time))
+        {
+            Agents = agents => agents.InitialSubscriptionStartPosition = beginsEarliest
+                ? StreamSubscriptionStartPosition.EarliestAvailable
+                : StreamSubscriptionStartPosition.Latest,
+        }.StartAsync();
 
     /// <summary>The stream of each visit has had one event, which the queue no longer has.</summary>
     private static async Task<SingleSilo> StartTrimmedAsync(params Visit[] visits)

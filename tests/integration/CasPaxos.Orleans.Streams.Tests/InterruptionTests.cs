@@ -18,6 +18,7 @@ public sealed class InterruptionTests
     {
         await using var silo = await new SingleSilo(_store)
         {
+            IsPatient = false,
             Agents = static agents => agents.StreamInactivityPeriod = agents.MaxEventDeliveryTime = Seconds(1),
         }.StartAsync();
         var published = new TaskCompletionSource();
@@ -131,7 +132,7 @@ public sealed class InterruptionTests
 
     private async Task DeployAsync(Func<SingleSilo, Task> end)
     {
-        await using var blue = await new SingleSilo(_store).StartAsync();
+        await using var blue = await new SingleSilo(_store) { IsPatient = false }.StartAsync();
         await blue.PublishAsync(_stream, 0, 1);
         await blue.DrainAsync();
         await using var green = await new SingleSilo(_store) { Cluster = "green" }.StartAsync();

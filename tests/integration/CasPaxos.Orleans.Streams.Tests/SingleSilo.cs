@@ -27,6 +27,9 @@ internal sealed class SingleSilo(TestStore.Memory store) : IAsyncDisposable
 
     public Action<ISiloBuilder> Silo { get; init; } = static _ => { };
 
+    /// <summary>False for a test whose calls must fail while the silo is cut off.</summary>
+    public bool IsPatient { get; init; } = true;
+
     /// <summary>The silo whose cluster it joins; null for a cluster of its own.</summary>
     public SingleSilo? Primary { get; init; }
 
@@ -42,7 +45,8 @@ internal sealed class SingleSilo(TestStore.Memory store) : IAsyncDisposable
 
     public async Task<SingleSilo> StartAsync()
     {
-        _cluster = Primary?._cluster ?? await _scope.StartClusterAsync(new() { Store = store, Configure = Configure });
+        _cluster = Primary?._cluster
+            ?? await _scope.StartClusterAsync(new() { Store = store, IsPatient = IsPatient, Configure = Configure });
         _silo = Primary is null ? _cluster.Silo : _scope.AddSilo(await _cluster.AddSiloAsync(Configure));
         return this;
     }

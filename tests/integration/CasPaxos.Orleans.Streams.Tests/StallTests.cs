@@ -62,6 +62,9 @@ public sealed class StallTests
         await Eventually.HoldsAsync(() => Task.FromResult(!sources.All.OfType<StallWatch>().Any()));
     }
 
-    private static Task<SingleSilo> StartAsync() =>
-        new SingleSilo(new()) { Silo = static silo => silo.Services.AddSingleton<HealthSources>() }.StartAsync();
+    private static Task<SingleSilo> StartAsync() => new SingleSilo(new())
+    {
+        IsPatient = false, // A stall counts after Orleans' timeout.
+        Silo = static silo => silo.Services.AddSingleton<HealthSources>(),
+    }.StartAsync();
 }

@@ -54,7 +54,7 @@ public class StreamCluster : IAsyncLifetime
         var builder = new InProcessTestClusterBuilder(Silos);
         builder.Options.ConfigureFileLogging = false;
         Nodes = await builder.UseCasPaxosClusterAsync();
-        builder.ConfigureSilo((_, silo) => Configure(silo));
+        builder.ConfigureSilo((_, silo) => Configure(silo.BeCheap()));
         builder.ConfigureClient(client =>
         {
             client.AddCasPaxos(static options => options.Token = Token).AddCasPaxosStreams("only-here");

@@ -7,11 +7,16 @@ using Orleans.Streams;
 namespace CasPaxos.Orleans.Streams.Tests;
 
 /// <summary>Subscriptions that are stored, but of which Orleans' agent does not learn by itself.</summary>
-public sealed class UnknownSubscriberTests
+public sealed class UnknownSubscriberTests : IAsyncDisposable
 {
-    private readonly TestStore.Memory _store = new();
+    private readonly RunningClock _clock = new();
+    private readonly TestStore.Memory _store;
     private readonly StreamId _stream = StreamCluster.NewStream();
     private readonly Inbox<int> _inbox = new();
+
+    public UnknownSubscriberTests() => _store = new(_clock);
+
+    public ValueTask DisposeAsync() => _clock.DisposeAsync();
 
     [Fact]
     public async Task A_subscription_that_ends_during_the_lookup_costs_the_other_subscribers_no_event()
@@ -90,7 +95,7 @@ public sealed class UnknownSubscriberTests
             {
                 await silo.PublishAsync(_stream, 102, 1);
                 await silo.DrainAsync();
-                await Task.Delay(TimeSpan.FromSeconds(13)); // The agent asks several times whether it has ended.
+                await _clock.SkipAsync(TimeSpan.FromSeconds(13)); // The agent asks several times whether it has ended.
             }
         });
         await silo.PublishAsync(_stream, 103, 1);
@@ -121,7 +126,7 @@ public sealed class UnknownSubscriberTests
         await using var blue = await StartDeliveringAsync();
         blue.IsCutOff = true;
         await using var green = await new SingleSilo(_store) { Cluster = "green" }.StartAsync();
-        await green.WaitForLogAsync(4857);
+        await _clock.HurryAsync(green.WaitForLogAsync(4857));
         await (await SubscribeAsync(green, new Inbox<int>())).UnsubscribeAsync();
         blue.IsCutOff = false;
         await blue.WaitForLogAsync(4856);
@@ -135,12 +140,15 @@ public sealed class UnknownSubscriberTests
 
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private async Task<IEnumerable<int>> WaitForNewAsync(int last) =>
-        (await _inbox.WaitForAsync(last)).Where(static number => number >= 100).Distinct();
+    private async Task<IEnumerable<int>> WaitForNewAsync(int last)
+    {
+        await _clock.HurryAsync(_inbox.WaitForAsync(last));
+        return _inbox.Items.Where(static number => number >= 100).Distinct();
+    }
 
     private async Task<SingleSilo> StartDeliveringAsync()
     {
-        var silo = await new SingleSilo(_store).StartAsync();
+        var silo = await new SingleSilo(_store) { IsPatient = false }.StartAsync();
         await silo.Get<int>(_stream).SubscribeAsync(new Inbox<int>());
         await silo.PublishAsync(_stream, 0, 1);
         await silo.DrainAsync();

@@ -138,20 +138,21 @@ public sealed class UnlistedReplicaTests
         Assert.DoesNotContain("features", health.Entries["caspaxos-ready"].Data.Keys);
     }
 
-    private static async Task<IHost> StartAsync(TestScope scope, Action<ISiloBuilder> configure)
+    private static async Task<TestSilo> StartAsync(TestScope scope, Action<ISiloBuilder> configure)
     {
         var slots = Enumerable.Range(0, 3).Select(
             slot => new CasPaxosSlotOptions { GrainStorage = $"{slot}", Incarnation = Guid.NewGuid() }).ToList();
-        var host = scope.AddSilo(new HostBuilder().UseOrleans(silo =>
+        var cluster = await scope.StartClusterAsync(new()
         {
-            slots.ForEach(slot => silo.Services.AddKeyedSingleton<IGrainStorage>(
-                slot.GrainStorage, new StorageSlotDouble()));
-            silo.Services.AddHealthChecks().AddCasPaxos();
-            configure(silo.UseLocalhostClustering(scope.NextPort(), gatewayPort: 0, serviceId: "s")
-                .AddCasPaxos(options => slots.ForEach(options.Slots.Add)));
-        }).Build());
-        await host.Services.InitializeCasPaxosAsync();
-        await host.StartAsync();
-        return host;
+            Store = new TestStore.Given { NeedsInit = true },
+            Configure = silo =>
+            {
+                slots.ForEach(slot => silo.Services.AddKeyedSingleton<IGrainStorage>(
+                    slot.GrainStorage, new StorageSlotDouble()));
+                silo.Services.AddHealthChecks().AddCasPaxos();
+                configure(silo.AddCasPaxos(options => slots.ForEach(options.Slots.Add)));
+            },
+        });
+        return cluster.Silo;
     }
 }
