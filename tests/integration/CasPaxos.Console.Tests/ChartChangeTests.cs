@@ -22,6 +22,7 @@ public sealed class ChartChangeTests
 
     [Fact]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public async Task Upgrades_keep_what_the_cluster_depends_on_and_only_the_first_installation_initialises()
     {
         await using var plane = new ControlPlane();
@@ -61,6 +62,7 @@ public sealed class ChartChangeTests
 
     [Fact]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public async Task The_manifest_and_then_the_chart_take_the_last_releases_installation_over_and_restart_no_pod()
     {
         await using var plane = new ControlPlane();

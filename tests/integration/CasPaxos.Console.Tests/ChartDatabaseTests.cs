@@ -7,6 +7,7 @@ namespace CasPaxos.Console.Tests;
 /// <summary>The chart with replicas in real databases, under Helm and the real API server.</summary>
 [Collection(ControlPlane.Collection)]
 [Trait("Category", "Slow")]
+[Trait("Category", "Release")]
 public sealed class ChartDatabaseTests
 {
     private const string Patience = "--timeout=15m";

@@ -7,6 +7,7 @@ namespace CasPaxos.Console.Tests;
 /// <summary>The chart from its first installation to its second, on the real API server. No pod runs.</summary>
 [Collection(ControlPlane.Collection)]
 [Trait("Category", "Slow")]
+[Trait("Category", "Release")]
 public sealed class ChartLifeTests : IAsyncLifetime
 {
     /// <summary>Helm or Kubernetes returns each of these in another form.</summary>

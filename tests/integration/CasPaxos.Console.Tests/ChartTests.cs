@@ -40,6 +40,7 @@ public sealed class ChartTests : IAsyncLifetime
 
     [Fact]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public async Task It_is_fit_for_production_and_fails_no_write_in_an_upgrade_beside_a_lost_node_and_in_drains()
     {
         var pods = await InstallAsync();

@@ -6,6 +6,7 @@ namespace CasPaxos.Console.Tests;
 
 /// <summary>What Helm makes of the chart's values. It needs no cluster.</summary>
 [Trait("Category", "Slow")]
+[Trait("Category", "Release")]
 public sealed class ChartValueTests
 {
     [Theory]

@@ -24,6 +24,7 @@ public sealed class InitJobTests : IAsyncLifetime
 
     [Fact]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public async Task The_job_waits_for_the_pods_initialises_them_and_fails_the_second_time()
     {
         var first = await _kubelet.DeployAsync();
@@ -38,6 +39,7 @@ public sealed class InitJobTests : IAsyncLifetime
 
     [Fact]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public async Task A_pod_whose_volume_was_deleted_is_ready_only_when_it_has_been_filled_again()
     {
         await _kubelet.DeployAsync();

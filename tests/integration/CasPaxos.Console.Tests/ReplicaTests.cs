@@ -29,6 +29,7 @@ public sealed class ReplicaTests : IAsyncLifetime
 
     [Fact]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public async Task More_replicas_form_a_team_and_drained_pods_leave_and_return_with_their_volumes()
     {
         await DeployAsync();
@@ -55,6 +56,7 @@ public sealed class ReplicaTests : IAsyncLifetime
 
     [Fact]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public async Task Members_that_were_removed_without_a_drain_stop_only_their_team_and_return_with_their_data()
     {
         await GrowAsync();
@@ -70,6 +72,7 @@ public sealed class ReplicaTests : IAsyncLifetime
 
     [Fact]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public async Task A_rollout_replaces_the_pods_of_two_teams_one_at_a_time_and_the_budget_protects_the_others()
     {
         await GrowAsync();

@@ -19,6 +19,7 @@ public sealed class RolloutTests
 
     [Fact]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public async Task A_rollout_never_takes_a_second_node_down_and_all_pods_start_without_waiting_for_each_other()
     {
         await using var plane = new ControlPlane();

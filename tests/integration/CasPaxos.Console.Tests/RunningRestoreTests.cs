@@ -154,5 +154,6 @@ public sealed class RunningRestoreTests : IDisposable
         })
         .AddCasPaxosStreams("events", options => options.Queues = queues)
         .AddCasPaxosView<CrateDb>("crates", version: 1, map => map.State<ICrateGrain, List<string>, CrateRow>(
-            "owners", (id, owners) => [new(id.Key.ToString(), string.Concat(owners))])));
+            "owners", (id, owners) => [new(id.Key.ToString(), string.Concat(owners))])),
+        isPatient: false);
 }

@@ -7,6 +7,7 @@ namespace CasPaxos.Parity.Tests;
 public sealed class HandOverTests(Teams teams)
 {
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task States_that_are_written_while_their_partitions_move_are_kept()
     {
         var grains = (await teams.GetAsync()).Client;

@@ -199,6 +199,7 @@ public abstract class StateTests(SharedCluster shared)
     public sealed class OnTeams(Teams teams) : StateTests(teams);
 
     [Collection(nameof(Databases))]
+    [Trait("Category", "Slow")]
     public sealed class OnDatabases(Databases databases) : StateTests(databases);
 
     [Collection(nameof(TextJsonNodes))]

@@ -21,6 +21,7 @@ public abstract class TransactionTests(SharedCluster shared)
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Concurrent_transfers_are_each_booked_once()
     {
         var cluster = await shared.GetAsync();

@@ -14,6 +14,7 @@ public sealed class EventSimulationTests
 
     [Theory]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     [InlineData("rows-continue-by-index", "            root,\n", "root with { Id = new(id), ChunkId = new(era) },")]
     [InlineData("rows-skip-a-gap", "entry.Index == Reached.Position", "entry.Index >= Reached.Position")]
     [InlineData("new-mapping-drops-trimmed-rows", " || root.First > 0", "")]

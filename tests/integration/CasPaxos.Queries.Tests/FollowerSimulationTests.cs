@@ -28,6 +28,7 @@ public sealed class FollowerSimulationTests(ITestOutputHelper output)
     [Theory]
     [MemberData(nameof(Mutants))]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public void A_mutant_is_caught(string name)
     {
         var (expected, mutant) = FollowerMutants.All.Single(one => one.Mutant.Name == name);

@@ -33,6 +33,7 @@ public sealed class MirrorMutantTests(ShopFixture fixture)
 
     [Theory]
     [MemberData(nameof(Mutants))]
+    [Trait("Category", "Release")]
     public async Task A_mutant_is_caught(string name)
     {
         var (expected, mutant) = All.Single(one => one.Mutant.Name == name);

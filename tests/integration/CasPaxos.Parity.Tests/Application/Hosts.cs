@@ -1,5 +1,6 @@
 using System.Net;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Orleans.Testing;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -58,7 +59,7 @@ internal static class Hosts
             }
 
             UseSerializer(silo, settings["Serializer"]);
-            silo.ConfigureEndpoints(
+            silo.BeCheap().ConfigureEndpoints(
                 IPAddress.Loopback, settings.GetValue("SiloPort", 11111), settings.GetValue("GatewayPort", 30000));
             silo.Configure<ReminderOptions>(options => options.MinimumReminderPeriod = TimeSpan.FromSeconds(1));
             silo.AddMemoryStreams(Streams, streams => streams.ConfigurePartitioning(2));
