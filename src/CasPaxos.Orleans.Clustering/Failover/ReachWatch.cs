@@ -99,7 +99,7 @@ internal sealed partial class ReachWatch(IServiceProvider services, ILogger<Reac
         await CheckAsync(stop);
         if (_evicting.IsCompleted && Use(static reach => reach.FindUseless(Prober.Now)) is [_, ..] useless)
         {
-            // It must not delay the next check so long that the time counts anew.
+            // It must not delay the next check so long that the time does not count.
             _evicting = Detached.Start(() => EvictAsync(useless, stop));
             _evicting.Ignore();
         }

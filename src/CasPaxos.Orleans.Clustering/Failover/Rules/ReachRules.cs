@@ -23,6 +23,9 @@ internal static class ReachRules
     /// <summary>From then on, all peers are asked, to learn whether most are unreachable.</summary>
     public static readonly TimeSpan AskAllAfter = TimeSpan.FromSeconds(20);
 
+    /// <summary>A longer gap between two checks is an outage, and a shorter one a stall of a busy machine.</summary>
+    public static readonly TimeSpan OutageMin = TimeSpan.FromSeconds(20);
+
     /// <summary>After a cut, TCP may wait for 120 s before it sends again on an old connection.</summary>
     public static readonly TimeSpan RepetitionGapMax = TimeSpan.FromSeconds(125);
 

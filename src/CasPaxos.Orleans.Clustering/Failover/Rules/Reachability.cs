@@ -14,6 +14,7 @@ internal sealed class Reachability<TSilo>(TimeSpan limit)
     private int _turn;
     private TimeSpan _countsFrom;
     private TimeSpan? _checkedAt;
+    private TimeSpan _lateAt;
     private TimeSpan? _askedAllAt;
     private TimeSpan? _missedAt;
 
@@ -85,13 +86,24 @@ internal sealed class Reachability<TSilo>(TimeSpan limit)
     /// <summary>This silo has had a quorum.</summary>
     public void OnCheck(TimeSpan now)
     {
+        var gap = now - _checkedAt ?? TimeSpan.MaxValue;
+        _checkedAt = now;
+        if (gap > WatchTime.GapMax)
+        {
+            // Only the gap is left out. A busy machine has one again and again, and would never reach the limit.
+            _lateAt = now;
+            foreach (var doubt in _doubts.Values)
+            {
+                doubt.CountsFrom = Postpone(doubt.CountsFrom, gap, now);
+                doubt.ConnectedAt = Postpone(doubt.ConnectedAt, gap, now);
+            }
+        }
+
         // After an outage, the peers that are back last must not seem to have been away alone.
-        if (!(now - _checkedAt <= WatchTime.GapMax) || ReachRules.AreMost(CountUnreachable(now), _peers + 1))
+        if (gap > ReachRules.OutageMin || (IsSteady(now) && ReachRules.AreMost(CountUnreachable(now), _peers + 1)))
         {
             _countsFrom = now;
         }
-
-        _checkedAt = now;
     }
 
     /// <summary>Silos that reach each other have reported that they do not reach this one.</summary>
@@ -105,7 +117,7 @@ internal sealed class Reachability<TSilo>(TimeSpan limit)
     /// and one eviction then suffices.
     /// </summary>
     public List<TSilo> FindUseless(TimeSpan now) =>
-        FindAway(now, _troubled > 1 ? limit + ReachRules.ExtraGracePeriod : limit);
+        IsSteady(now) ? FindAway(now, _troubled > 1 ? limit + ReachRules.ExtraGracePeriod : limit) : [];
 
     /// <summary>
     /// True if another silo must confirm that a peer is unreachable. Otherwise a faulty silo that cannot be evicted
@@ -125,6 +137,9 @@ internal sealed class Reachability<TSilo>(TimeSpan limit)
     /// <summary>True if this silo reaches no peer, while they reach each other.</summary>
     public bool IsCutOff(TimeSpan now) => ReachesNobody(now) && now - _missedAt <= 2 * WatchTime.GapMax;
 
+    /// <summary>After a late check, the answers may be waiting in this silo, so peers get the time for one.</summary>
+    private bool IsSteady(TimeSpan now) => now - _lateAt > ReachRules.AnswerMax;
+
     private int CountUnreachable(TimeSpan now) => _doubts.Count == 0 ? 0 : FindUnreachable(now).Count;
 
     private List<TSilo> FindAway(TimeSpan now, TimeSpan time) => now - _checkedAt <= WatchTime.GapMax
@@ -133,7 +148,10 @@ internal sealed class Reachability<TSilo>(TimeSpan limit)
 
     private bool IsAway(Doubt doubt, TimeSpan now, TimeSpan time) =>
         CountedSince(doubt.ConnectedAt, now) >= time
-        || CountedSince(doubt.Since, now) >= time + (doubt.WaitsForTcp ? ReachRules.RepetitionGapMax : TimeSpan.Zero);
+        || CountedSince(doubt.CountsFrom, now) >= (doubt.WaitsForTcp ? time + ReachRules.RepetitionGapMax : time);
+
+    private TimeSpan Postpone(TimeSpan start, TimeSpan gap, TimeSpan now) =>
+        CountedSince(start, now) > gap ? now - CountedSince(start, now) + gap : now;
 
     private TimeSpan CountedSince(TimeSpan start, TimeSpan now) => now - (start > _countsFrom ? start : _countsFrom);
 
@@ -141,6 +159,9 @@ internal sealed class Reachability<TSilo>(TimeSpan limit)
     {
         /// <summary>When the first call was sent that is not followed by an answer.</summary>
         public TimeSpan Since { get; } = since;
+
+        /// <summary>The same, but later by the gaps between the checks. So is <see cref="ConnectedAt"/>.</summary>
+        public TimeSpan CountsFrom { get; set; } = since;
 
         public TimeSpan ConnectedAt { get; set; } = since;
 

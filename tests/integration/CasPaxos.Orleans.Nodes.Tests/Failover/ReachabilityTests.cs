@@ -44,6 +44,36 @@ public sealed class ReachabilityTests
     }
 
     [Fact]
+    public void Late_checks_delay_an_eviction_only_by_their_gaps()
+    {
+        for (var stalls = 0; stalls < 2; stalls++)
+        {
+            Pass(20, "a");
+            _now += TimeSpan.FromSeconds(6);
+        }
+
+        Pass(8, "a");
+        Assert.Empty(_view.FindUseless(_now));
+
+        Pass(1, "a");
+        Assert.Equal('a', Assert.Single(_view.FindUseless(_now)));
+    }
+
+    [Theory]
+    [InlineData(6, 7)]
+    [InlineData(20, 46)]
+    public void A_peer_gets_the_time_for_an_answer_after_a_stall_and_all_its_time_after_an_outage(int gap, int left)
+    {
+        Pass(46, "a");
+        _now += TimeSpan.FromSeconds(gap);
+        Pass(left - 1, "a");
+        Assert.Empty(_view.FindUseless(_now));
+
+        Pass(1, "a");
+        Assert.Equal('a', Assert.Single(_view.FindUseless(_now)));
+    }
+
+    [Fact]
     public void An_old_connection_gets_two_more_minutes_after_a_cut()
     {
         Pass(40, "a");

@@ -36,7 +36,7 @@ internal sealed class LastingRun
         Action[] kinds =
         [
             run.CutOne, run.CutOne, run.CutPair, run.Split, run.CutNeeded, run.CutAll, run.CutInTurn, run.BlockOne,
-            run.BlockMost,
+            run.BlockMost, run.StarveBesideStalls,
         ];
         run.Pass(default, 5);
         kinds[run._random.Between(0, kinds.Length - 1)]();
@@ -104,6 +104,21 @@ internal sealed class LastingRun
         }
 
         Require(_evicted.Count == Math.Min(4, Count / 2));
+    }
+
+    /// <summary>What starves one silo delays the checks of all others too, again and again.</summary>
+    private void StarveBesideStalls()
+    {
+        var weather = new Weather(Trouble.Starved, _random.Between(1, Count - 1));
+        for (var stalls = 0; stalls < 4; stalls++)
+        {
+            Pass(weather, _random.Between(16, 25));
+            _cluster.Calls.AreChecksLate = true;
+            Pass(weather, _random.Between(6, 15));
+            _cluster.Calls.AreChecksLate = false;
+        }
+
+        Require(_cluster.Calls.IsUseful && _evicted.SequenceEqual([weather.Victim]));
     }
 
     /// <summary>A thread pool is blocked for under 30 s, which is harmless, and then for good.</summary>

@@ -18,6 +18,9 @@ internal sealed class WeatherCalls(WeatherCluster cluster, SimulationRandom rand
     /// <summary>True if all silos of the membership can call each other.</summary>
     public bool IsUseful => Active.All(one => Active.All(other => one == other || Answers(one, other)));
 
+    /// <summary>True while the machines are so busy that no check of the membership ends.</summary>
+    public bool AreChecksLate { get; set; }
+
     public void OnJoined(int place)
     {
         _views[place] = new(ReachRules.LimitFor(pauseLimit));
@@ -61,7 +64,7 @@ internal sealed class WeatherCalls(WeatherCluster cluster, SimulationRandom rand
             }
         }
 
-        if (view.NeedsCheck && cluster.HasQuorum(observer))
+        if (view.NeedsCheck && !AreChecksLate && cluster.HasQuorum(observer))
         {
             Check(observer, view, now);
         }

@@ -147,13 +147,16 @@ internal sealed class WeatherRun
         }
     }
 
-    /// <summary>A short break does not end the trouble, and an outage of all makes it count anew.</summary>
+    /// <summary>
+    /// A short break does not end the trouble. An outage of all does not count, and a long one makes it count anew.
+    /// </summary>
     private void NoteTrouble(Weather weather, int tick)
     {
-        var (now, isOutage) = (_cluster.Now, weather.Trouble >= Trouble.NoQuorum && tick > 7 * Second);
+        var (now, outage) = (_cluster.Now, weather.Trouble >= Trouble.NoQuorum ? tick : 0);
         if (weather.Trouble != Trouble.None)
         {
-            _trouble = (isOutage || now - _trouble.Until >= 5 * Second ? now : _trouble.From, now);
+            var from = _trouble.From + (outage > 7 * Second ? 1 : 0);
+            _trouble = (outage > 22 * Second || now - _trouble.Until >= 5 * Second ? now : from, now);
         }
     }
 

@@ -152,7 +152,7 @@ internal static class EvictionMutants
         new(
             "eviction-never-of-the-stuck",
             "A silo that accepts connections stays although it answers no call.",
-            new Patch(Reach, "CountedSince(doubt.Since, now) >= time", "TimeSpan.Zero > time")),
+            new Patch(Reach, "CountedSince(doubt.CountsFrom, now) >=", "TimeSpan.Zero >")),
         new(
             "eviction-for-an-old-connection",
             "The silence of an old connection after a cut counts like the cut.",
@@ -167,8 +167,12 @@ internal static class EvictionMutants
             new Patch(Limits, "2 * some > all", "false")),
         new(
             "eviction-counts-a-cut-without-quorum",
-            "The time in which the observer had no quorum counts.",
-            new Patch(Reach, "!(now - _checkedAt <= WatchTime.GapMax) || ", "")),
+            "The time before an outage of the observer counts.",
+            new Patch(Reach, "gap > ReachRules.OutageMin || ", "")),
+        new(
+            "eviction-never-on-a-busy-machine",
+            "Each late check lets the time of rule F12 count anew.",
+            new Patch(Reach, "gap > ReachRules.OutageMin", "gap > WatchTime.GapMax")),
         new(
             "eviction-by-the-cause",
             "A silo that is cut off from several others evicts as early as they do.",
