@@ -45,7 +45,7 @@ internal sealed class StreamBytesBench(StreamApplication application, int megaby
             foreach (var system in parsed.GetValue(systems)!)
             {
                 await using var application = new StreamApplication();
-                await application.StartAsync(system, new(Checkout.PathOf("tests/tools/CasPaxos.Strain/streams.sql")));
+                await application.StartAsync(system, new(Checkout.PathOf("bench/orleans/streams.sql")));
                 var bench = new StreamBytesBench(application, parsed.GetValue(megabytes), parsed.GetValue(runs));
                 results.Add(await bench.RunAsync(parsed.GetValue(loads)!).ToArrayAsync());
                 Array.ForEach(results[^1], row => new JsonLines(parsed.GetValue(json))

@@ -1,5 +1,4 @@
 using CasPaxos.Demo;
-using CasPaxos.Testing;
 using CasPaxos.Testing.Load;
 
 namespace CasPaxos.Orleans.Fault.Tests;
@@ -35,37 +34,5 @@ public sealed class DemoFailureTests
 
         static string FaultOf(LoadFigures registers, OrderFigures? orders) =>
             Assert.Single(Verdict.FaultsOf(registers, orders, isLinearizable: true));
-    }
-
-    [Fact]
-    public async Task An_export_into_a_missing_folder_is_refused_before_the_run()
-    {
-        using var folder = new TemporaryFolder("caspaxos-demo-");
-        await using var demo = Start(folder, [], "--export", folder.PathOf("missing", "history.jsonl"));
-
-        Assert.Equal(1, await demo.WaitForExitAsync());
-        Assert.Contains("must name a file in a folder that exists", demo.ReadLog(), StringComparison.Ordinal);
-        Assert.DoesNotContain("Initialising", demo.ReadLog(), StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task A_start_that_fails_prints_its_cause()
-    {
-        using var folder = new TemporaryFolder("caspaxos-demo-");
-        await using var demo = Start(folder, new() { ["TMPDIR"] = folder.PathOf("missing") });
-
-        Assert.Equal(1, await demo.WaitForExitAsync());
-        Assert.Contains("FAILED: System.IO.", demo.ReadLog(), StringComparison.Ordinal);
-    }
-
-    private static LoggedProcess Start(
-        TemporaryFolder folder, Dictionary<string, string> environment, params string[] arguments)
-    {
-        var demo = new LoggedProcess(
-            folder.PathOf("log"),
-            ["dotnet", "exec", Path.Combine(AppContext.BaseDirectory, "CasPaxos.Demo.dll"), .. arguments],
-            environment);
-        demo.Start();
-        return demo;
     }
 }

@@ -1,16 +1,15 @@
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 
-// The tests measure time, so only one cluster runs at a time.
+// Some tests require that no operation fails, so only one cluster runs at a time.
 [assembly: Xunit.v3.Parallelization(Mode = Xunit.Sdk.ParallelMode.None)]
 
 namespace CasPaxos.Orleans.Fault.Tests;
 
-/// <summary>Three servers and three silos for several scenarios. Each scenario first repairs the cluster.</summary>
-public sealed class FaultCluster : IAsyncLifetime
+/// <summary>Three silos, each with its own way to each of three servers. Each scenario first repairs them.</summary>
+public sealed class FaultCluster : IAsyncDisposable
 {
-    private PostgresTestCluster? _postgres;
-    private SiloProcessCluster? _silos;
+    private readonly TestScope _scope = new();
 
     /// <summary>
     /// Orleans declares a dead silo dead within seconds, so that the tests see the consequences. Registers must not
@@ -22,53 +21,31 @@ public sealed class FaultCluster : IAsyncLifetime
         ["Silo:MissedProbesMax"] = "2",
     };
 
-    public PostgresTestCluster Postgres => _postgres!;
+    public PostgresTestCluster Postgres { get; private set; } = null!;
 
-    public SiloProcessCluster Silos => _silos!;
+    public SiloProcessCluster Silos { get; private set; } = null!;
 
-    public async ValueTask InitializeAsync()
-    {
-        if (PostgresBinaries.SkipReason is null)
-        {
-            _postgres = await PostgresTestCluster.StartAsync();
-            _silos = await SiloProcessCluster.StartAsync(
-                _postgres, new SiloProcessClusterOptions { Settings = QuickDetection });
-        }
-    }
+    /// <summary>For each silo, the proxy before each server. The membership has its own connection.</summary>
+    public List<TcpProxy[]> Ways { get; } = [];
 
-    public async ValueTask DisposeAsync()
-    {
-        if (_silos is not null)
-        {
-            await _silos.DisposeAsync();
-        }
-
-        if (_postgres is not null)
-        {
-            await _postgres.DisposeAsync();
-        }
-    }
-
-    /// <summary>
-    /// Starts everything that is down. Waits until every silo sees all silos, and all acceptors are on their own silos.
-    /// </summary>
+    /// <summary>Starts everything that is down, and waits until all acceptors are on their own silos.</summary>
     public async Task HealAsync()
     {
         Skip.For(PostgresBinaries.SkipReason);
-        foreach (var server in Postgres.Servers.Where(server => !server.IsRunning))
-        {
-            await server.RestartAsync();
-        }
-
+        Postgres ??= _scope.AddServer(await PostgresTestCluster.StartAsync());
+        Silos ??= _scope.AddSilo(
+            await SiloProcessCluster.StartAsync(Postgres, new() { Settings = QuickDetection, SettingsOf = AddWays }));
+        await Task.WhenAll(Postgres.Servers.Where(one => !one.IsRunning).Select(one => one.RestartAsync()));
         await Silos.HealAsync();
     }
-}
 
-/// <summary>Scenarios on the shared cluster. They run one after the other.</summary>
-[CollectionDefinition(Name)]
-#pragma warning disable CA1711 // A collection in xunit's sense.
-public sealed class FaultCollection : ICollectionFixture<FaultCluster>
-#pragma warning restore CA1711
-{
-    public const string Name = "faults";
+    public ValueTask DisposeAsync() => _scope.DisposeAsync();
+
+    private Dictionary<string, string> AddWays(int silo)
+    {
+        Ways.Add([.. Postgres.Servers.Select(server => _scope.AddServer(new TcpProxy(server.Port)))]);
+        return Postgres.ConnectionStrings.Index().ToDictionary(
+            static slot => $"CasPaxos:Slots:{slot.Index}:ConnectionString",
+            slot => $"{slot.Item};Port={Ways[silo][slot.Index].Port}");
+    }
 }

@@ -50,9 +50,27 @@ internal sealed class FaultRun
     }
 
     /// <summary>Runs the load until the scenario has ended.</summary>
-    public async Task DuringAsync(Func<Task> scenario)
+    public Task DuringAsync(Func<Task> scenario) => LoadAsync(async () =>
     {
         await using var stalls = new MachineStalls();
+        await ProgressAsync(operations: 300); // Silos that have just started still compile their code.
+        Report("warming up");
+        await MeasurePaceAsync("before");
+        await scenario();
+        await MeasurePaceAsync("after");
+        _stalled = stalls.Excess;
+    });
+
+    /// <summary>Runs the load until some operations have succeeded before a fault, and some after it.</summary>
+    public Task AroundAsync(Func<Task> fault) => LoadAsync(async () =>
+    {
+        await ProgressAsync(operations: 100);
+        await fault();
+        await ProgressAsync(operations: 100);
+    });
+
+    private async Task LoadAsync(Func<Task> scenario)
+    {
         using var stop = new CancellationTokenSource();
         var running = Task.WhenAll(
             _mixed.RunAsync(stop.Token),
@@ -60,18 +78,19 @@ internal sealed class FaultRun
             _victims?.RunAsync(stop.Token) ?? Task.CompletedTask);
         try
         {
-            await WarmUpAsync();
-            await MeasurePaceAsync("before");
             await scenario();
-            await MeasurePaceAsync("after");
         }
         finally
         {
             await stop.CancelAsync();
             await running;
         }
+    }
 
-        _stalled = stalls.Excess;
+    private Task ProgressAsync(int operations)
+    {
+        var wanted = _mixed.Meter.Figures.Succeeded + operations;
+        return Eventually.HoldsAsync(() => Task.FromResult(_mixed.Meter.Figures.Succeeded >= wanted));
     }
 
     /// <summary>
@@ -81,21 +100,9 @@ internal sealed class FaultRun
     private async Task MeasurePaceAsync(string when)
     {
         await Task.Delay(1000);
-        var (mixed, fresh, _) = Report(when);
+        var (mixed, fresh) = Report(when);
         var longest = mixed.OfOneKey > fresh.OfOneKey ? mixed.OfOneKey : fresh.OfOneKey;
         _pace = Math.Max(_pace, longest / Ordinary);
-    }
-
-    /// <summary>Silos that have just started still compile their code. This time must not count.</summary>
-    private async Task WarmUpAsync()
-    {
-        const int enough = 500;
-        var done = 0;
-        for (var turn = 0; turn < 30 && done < enough; turn++)
-        {
-            await Task.Delay(700);
-            done += Report("warming up").Operations;
-        }
     }
 
     /// <summary>The median of the load's operations since the last step, in milliseconds.</summary>
@@ -106,7 +113,7 @@ internal sealed class FaultRun
     {
         await action();
         await Task.Delay(milliseconds);
-        var (mixed, fresh, _) = Report(what);
+        var (mixed, fresh) = Report(what);
         _longest = _longest.With(mixed.Any, mixed.OfOneKey, mixed.Key).With(fresh.Any, fresh.OfOneKey, fresh.Key);
     }
 
@@ -154,7 +161,7 @@ internal sealed class FaultRun
         Assert.True(verdict is CheckResult.Linearizable, verdict.ToString());
     }
 
-    private (LoadGaps Mixed, LoadGaps Fresh, int Operations) Report(string what)
+    private (LoadGaps Mixed, LoadGaps Fresh) Report(string what)
     {
         var (mixed, fresh) = (_mixed.Meter.TakeGaps(), _fresh.Meter.TakeGaps());
         var latencies = _mixed.Meter.TakeLatencies();
@@ -167,6 +174,6 @@ internal sealed class FaultRun
             $"of new registers {LoadMeter.Percentile(freshLatencies, 0.5):N1} ms; longest gap " +
             $"{mixed.Any.TotalMilliseconds:N0} ms, of one register {mixed.OfOneKey.TotalMilliseconds:N0} ms, " +
             $"of new registers {fresh.Any.TotalMilliseconds:N0} ms, of one {fresh.OfOneKey.TotalMilliseconds:N0} ms"));
-        return (mixed, fresh, latencies.Length + freshLatencies.Length);
+        return (mixed, fresh);
     }
 }

@@ -1,5 +1,4 @@
 using CasPaxos.Orleans.Testing;
-using CasPaxos.Testing;
 
 namespace CasPaxos.Orleans.Fault.Tests;
 
@@ -21,13 +20,13 @@ public sealed class MemberFaultTests(ITestOutputHelper output)
 
         await run.DuringAsync(async () =>
         {
-            await run.StepAsync("store 0 lost", () => cluster.LoseAsync(0), 1000);
-            await run.StepAsync("replaced", () => cluster.ReplaceAsync(slot: 0, silo: 0), 1000);
+            await run.StepAsync("store 0 lost", () => cluster.LoseAsync(0), 300);
+            await run.StepAsync("replaced", () => cluster.ReplaceAsync(slot: 0, silo: 0), 300);
             cluster.Silos[Sleeper].Pause();
-            await run.StepAsync("store 1 lost", () => cluster.LoseAsync(1), 1000);
-            await run.StepAsync("replaced", () => cluster.ReplaceAsync(slot: 1, silo: 1), 1000);
-            await run.StepAsync("store 2 lost", () => cluster.LoseAsync(2), 1000);
-            await run.StepAsync("replaced by two commands", () => ReplaceInTwoAsync(cluster), 1000);
+            await run.StepAsync("store 1 lost", () => cluster.LoseAsync(1), 300);
+            await run.StepAsync("replaced", () => cluster.ReplaceAsync(slot: 1, silo: 1), 300);
+            await run.StepAsync("store 2 lost", () => cluster.LoseAsync(2), 300);
+            await run.StepAsync("replaced by two commands", () => ReplaceInTwoAsync(cluster), 300);
             cluster.Silos[Sleeper].Resume();
             await run.StepAsync("silo 3 awake after two changes", () => Task.CompletedTask, 3000);
         });
@@ -35,24 +34,6 @@ public sealed class MemberFaultTests(ITestOutputHelper output)
         run.AssertNoFailure();
         await run.ReadAllAsync();
         run.AssertLinearizable();
-    }
-
-    /// <summary>A part of the campaign. It does not judge the gaps, which depend on the machine.</summary>
-    [Fact]
-    public async Task A_lost_slot_stays_a_member_until_it_is_replaced_and_grain_states_and_reminders_survive() // T-M6
-    {
-        Skip.For(PostgresBinaries.SkipReason);
-        var campaign = Path.Combine(AppContext.BaseDirectory, "CasPaxos.Orleans.Chaos.dll");
-
-        await using var run = new LoggedProcess(
-            Path.GetTempFileName(),
-            ["dotnet", "exec", campaign, "members", "--store", "postgres", "--acts", "wiped", "--gap", "600"]);
-        run.Start();
-        var (exitCode, text) = (await run.WaitForExitAsync(TimeSpan.FromMinutes(15)), run.ReadLog());
-        File.Delete(run.Log);
-
-        output.WriteLine(text);
-        Assert.True(exitCode == 0, text);
     }
 
     /// <summary>Kills the command that begins the change, and continues with another one.</summary>

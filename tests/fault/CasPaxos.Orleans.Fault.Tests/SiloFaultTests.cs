@@ -4,45 +4,66 @@ using CasPaxos.Testing;
 namespace CasPaxos.Orleans.Fault.Tests;
 
 /// <summary>
-/// Silos in separate processes, with real servers, under load. One silo has a fault. For clients of the others, no
-/// operation fails, and no second passes without a success, on old and new registers.
+/// Silos in separate processes, with real servers, under load. A server or a silo has a fault. For clients of the
+/// running silos, no operation fails, and no second passes without a success, on old and new registers.
 /// </summary>
-[Collection(FaultCollection.Name)]
 [Trait("Category", "Slow")]
-public sealed class SiloFaultTests(FaultCluster cluster, ITestOutputHelper output)
+public sealed class SiloFaultTests(FaultCluster cluster, ITestOutputHelper output) : IClassFixture<FaultCluster>
 {
+    private static readonly TimeSpan Slowness = TimeSpan.FromMilliseconds(300);
+
+    /// <summary>The server of slot 0 also stores the membership of the silos.</summary>
+    [Fact]
+    [Trait("Category", "Timing")]
+    public async Task Nobody_notices_a_server_that_is_slow_paused_killed_or_cut_off_from_a_silo()
+    {
+        await cluster.HealAsync();
+        await using var clients = await SiloClients.OfEachAsync(cluster.Silos, 0, 1, 2);
+        var run = new FaultRun(output, clients.Registers, seed: 50);
+        var (server, median) = (cluster.Postgres.Servers[0], 0.0);
+
+        await run.DuringAsync(async () =>
+        {
+            await run.StepAsync("server 0 slow", () => DelayAsync(Slowness), 2000);
+            median = run.Median;
+            await run.StepAsync("fast again", () => DelayAsync(TimeSpan.Zero), 500);
+            await run.StepAsync("paused", server.PauseAsync, 2000);
+            await run.StepAsync("it goes on", server.ResumeAsync, 500);
+            await run.StepAsync("killed", server.KillAsync, 2000);
+            await run.StepAsync("started again", cluster.HealAsync, 500);
+            await run.StepAsync("silo 2 cut off from its database", () => SetAsync(ProxyMode.BlackHole, 2..), 2000);
+            await run.StepAsync("and from all databases", () => SetAsync(ProxyMode.BlackHole, ..), 2000);
+            await run.StepAsync("joined again", () => SetAsync(ProxyMode.Pass, ..), 0);
+            Array.ForEach(cluster.Ways[2], static way => way.CutAll()); // These connections have lost data.
+        });
+
+        run.AssertGood();
+        Timing.RequireBelow(TimeSpan.FromMilliseconds(median), Slowness, "The median operation");
+
+        Task DelayAsync(TimeSpan delay) => Task.Run(() => cluster.Ways.ForEach(ways => ways[0].Delay = delay));
+
+        Task SetAsync(ProxyMode mode, Range slots) =>
+            Task.Run(() => Array.ForEach(cluster.Ways[2][slots], way => way.Mode = mode));
+    }
+
     [Fact]
     [Trait("Category", "Timing")]
     public async Task A_silo_is_killed_with_9_and_started_again()
     {
         await cluster.HealAsync();
-        await using var clients = await SiloClients.OfEachAsync(cluster.Silos, 1, 2);
-        var run = new FaultRun(output, clients.Registers, seed: 0);
+        await using var others = await SiloClients.OfEachAsync(cluster.Silos, 1, 2);
+        await using var all = await SiloClients.OfAllAsync(cluster.Silos, 1);
+        var (run, roaming) = (new FaultRun(output, others.Registers, 0), new FaultRun(output, all.Registers, 10));
 
-        await run.DuringAsync(async () =>
+        await run.DuringAsync(() => roaming.AroundAsync(async () =>
         {
             await run.StepAsync("silo 0 killed", cluster.Silos.Silos[0].KillAsync, 3000);
-            await run.StepAsync("silo 0 started again", cluster.Silos.Silos[0].RestartAsync, 1500);
-        });
+            await run.StepAsync("silo 0 started again", cluster.Silos.Silos[0].RestartAsync, 500);
+        }));
 
         run.AssertGood();
-    }
-
-    [Fact]
-    public async Task Clients_of_all_silos_do_not_notice_that_one_is_killed()
-    {
-        await cluster.HealAsync();
-        await using var clients = await SiloClients.OfAllAsync(cluster.Silos, 3);
-        var run = new FaultRun(output, clients.Registers, seed: 10);
-
-        await run.DuringAsync(async () =>
-        {
-            await run.StepAsync("silo 1 killed", cluster.Silos.Silos[1].KillAsync, 3000);
-            await run.StepAsync("silo 1 started again", cluster.Silos.Silos[1].RestartAsync, 1500);
-        });
-
-        run.AssertNoFailure();
-        run.AssertLinearizable();
+        roaming.AssertNoFailure();
+        roaming.AssertLinearizable();
     }
 
     [Fact]
@@ -58,9 +79,9 @@ public sealed class SiloFaultTests(FaultCluster cluster, ITestOutputHelper outpu
 
         await run.DuringAsync(async () =>
         {
-            await run.StepAsync("silo 2 paused", () => Pause(zombie), 3000);
+            await run.StepAsync("silo 2 paused", () => Task.Run(zombie.Pause), 3000);
             await run.StepAsync("its acceptor elsewhere", async () => meanwhile = await MovedAsync(), 0);
-            await run.StepAsync("silo 2 goes on", () => Resume(zombie), 3000);
+            await run.StepAsync("silo 2 goes on", () => Task.Run(zombie.Resume), 3000);
         });
         // Otherwise it would run for a minute or two more, until it finds that it was declared dead.
         await zombie.KillAsync();
@@ -82,10 +103,10 @@ public sealed class SiloFaultTests(FaultCluster cluster, ITestOutputHelper outpu
         await using var clients = await SiloClients.OfAllAsync(cluster.Silos, 3);
         var run = new FaultRun(output, clients.Registers, seed: 30);
 
-        await run.DuringAsync(async () =>
+        await run.AroundAsync(async () =>
         {
-            await run.StepAsync("all silos killed", KillAllAsync, 500);
-            await run.StepAsync("all silos started again", () => cluster.HealAsync(), 2000);
+            await Task.WhenAll(cluster.Silos.Silos.Select(static silo => silo.KillAsync()));
+            await cluster.HealAsync();
         });
         await run.ReadAllAsync();
 
@@ -110,19 +131,5 @@ public sealed class SiloFaultTests(FaultCluster cluster, ITestOutputHelper outpu
 
         run.AssertNoFailure();
         run.AssertLinearizable();
-    }
-
-    private Task KillAllAsync() => Task.WhenAll(cluster.Silos.Silos.Select(silo => silo.KillAsync()));
-
-    private static Task Pause(SiloProcess silo)
-    {
-        silo.Pause();
-        return Task.CompletedTask;
-    }
-
-    private static Task Resume(SiloProcess silo)
-    {
-        silo.Resume();
-        return Task.CompletedTask;
     }
 }

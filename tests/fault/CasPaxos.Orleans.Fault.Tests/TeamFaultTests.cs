@@ -8,6 +8,7 @@ using CasPaxos.Testing;
 namespace CasPaxos.Orleans.Fault.Tests;
 
 /// <summary>Node processes form teams and hand partitions over, while some of them die.</summary>
+[Trait("Category", "Slow")]
 public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
 {
     private static readonly RegisterKey[] Keys =
@@ -18,7 +19,6 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    [Trait("Category", "Slow")]
     public async Task Locks_and_watches_go_on_while_the_cluster_grows_and_shrinks()
     {
         await using var nodes = new GrowingNodes(6);
@@ -51,7 +51,6 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
-    [Trait("Category", "Slow")]
     public async Task Without_self_healing_the_nodes_of_a_dissolved_team_take_the_places_of_drained_ones()
     {
         await using var nodes = new GrowingNodes(6);
@@ -71,7 +70,6 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
-    [Trait("Category", "Slow")]
     public async Task What_is_wrong_is_named_and_nothing_changes()
     {
         await using var nodes = new GrowingNodes(3);
@@ -102,7 +100,6 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
-    [Trait("Category", "Slow")]
     public async Task A_team_without_a_quorum_stops_only_its_keys_and_heals_when_it_has_one_again()
     {
         await using var nodes = new GrowingNodes(7, Quick(("CasPaxos:Cluster:ReplaceAfter", "00:00:20")));
@@ -125,7 +122,6 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
-    [Trait("Category", "Slow")]
     public async Task The_silos_grow_by_themselves_while_a_giver_and_a_taker_are_killed()
     {
         // The silos roll a hand-over back once a taker is away for ReplaceAfter. A slow restart must not reach that.
@@ -151,7 +147,6 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
-    [Trait("Category", "Slow")]
     public async Task A_continuous_backup_follows_a_hand_over_and_restores_into_another_number_of_teams()
     {
         var place = _folder.PathOf("place");
@@ -167,8 +162,8 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
             await BackedUpAsync(old, place, "after");
         }
 
-        await using var next = new GrowingNodes(9);
-        await next.CreateAsync(9, $"restore {place} --init --teams 3");
+        await using var next = new GrowingNodes(6);
+        await next.CreateAsync(6, $"restore {place} --init --teams 2");
 
         await AssertFilledAsync(await next.ConnectAsync(), "after");
         var verified = await next.RunAsync("verify --prefix kept/ --rate 200");
@@ -176,7 +171,6 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
-    [Trait("Category", "Slow")]
     public async Task A_salvage_ignores_leftovers_and_names_a_team_of_which_nothing_is_left()
     {
         await using var nodes = new GrowingNodes(6);
@@ -198,15 +192,13 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
-    [Trait("Category", "Slow")]
-    public async Task A_silo_that_goes_on_with_a_hand_over_keeps_the_rate_of_the_last_command()
+    public async Task The_silos_go_on_with_a_hand_over_or_begin_it_anew_at_the_rate_of_the_last_command()
     {
-        await using var nodes = new GrowingNodes(6);
+        await using var nodes = new GrowingNodes(6, Quick(("CasPaxos:Cluster:ReplaceAfter", "00:00:20")));
         await CreateAsync(nodes, members: 3);
         await nodes.StartAsync(6);
         await BeginSlowlyAsync(nodes, "cluster grow --to 6");
         using var changes = await ChangeWatch.OpenAsync(nodes);
-
         await using (nodes.StartCommand("cluster grow --to 6 --rate 2"))
         {
             await changes.ReachedAsync(static change => change?.RegistersPerSecond == 2);
@@ -215,38 +207,21 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
         var left = await changes.ReachedAsync(static change => change is not null);
         var later = await changes.ReachedAsync(change => change?.Rewritten > left!.Rewritten + 2);
         Assert.Equal((left!.Id, 2), (later!.Id, later.RegistersPerSecond));
+
+        // The second rate is given while no hand-over is under way.
+        foreach (var rate in (int[])[2, 3])
+        {
+            await nodes.Silos[4].KillAsync();
+            await changes.ReachedAsync(static change => change is null);
+            await (rate == 2 ? Task.CompletedTask : nodes.RunAsync("cluster grow --to 6 --wait 0 --rate 3", 9));
+            await nodes.Silos[4].RestartAsync();
+
+            var next = await changes.ReachedAsync(static change => change is not null);
+            Assert.Equal(("self-healing", rate), (next!.By, next.RegistersPerSecond));
+        }
     }
 
     [Theory]
-    [Trait("Category", "Slow")]
-    [InlineData(1)]
-    [InlineData(2)]
-    public async Task A_hand_over_that_the_silos_take_back_and_begin_anew_has_the_rate_of_the_last_command(int rate)
-    {
-        await using var nodes = new GrowingNodes(6, Quick(("CasPaxos:Cluster:ReplaceAfter", "00:00:20")));
-        await CreateAsync(nodes, members: 3);
-        await nodes.StartAsync(6);
-        using var changes = await ChangeWatch.OpenAsync(nodes);
-        await using (nodes.StartCommand("cluster grow --to 6 --rate 1"))
-        {
-            await changes.ReachedAsync(static change => change?.RegistersPerSecond == 1);
-        }
-
-        await nodes.Silos[4].KillAsync();
-        await Eventually.HoldsAsync(async () => (await nodes.RunAsync("cluster history")).Contains("taken back"));
-        if (rate != 1)
-        {
-            await nodes.RunAsync($"cluster grow --to 6 --wait 0 --rate {rate}", exitCode: 9);
-        }
-
-        await nodes.Silos[4].RestartAsync();
-
-        var next = await changes.ReachedAsync(static change => change is not null);
-        Assert.Equal(("self-healing", rate), (next!.By, next.RegistersPerSecond));
-    }
-
-    [Theory]
-    [Trait("Category", "Slow")]
     [InlineData("replace --slot 2 --with NODE3", "grow --to 6", 1)]
     [InlineData("drain NODE2", "drain NODE2", 2)]
     public async Task A_rate_applies_to_a_replacement_under_way_only_if_it_drains_a_node(

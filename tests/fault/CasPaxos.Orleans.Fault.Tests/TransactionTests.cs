@@ -1,28 +1,30 @@
-using CasPaxos.Orleans.Transactions;
 using CasPaxos.Testing;
 
 namespace CasPaxos.Orleans.Fault.Tests;
 
-/// <summary>
-/// Orleans' transactions on grain states in registers, while silos are killed (rule 20). CasPaxos.Orleans.Transactions
-/// is a longer campaign of the same kind.
-/// </summary>
-[Collection(FaultCollection.Name)]
+/// <summary>A short run of the campaign <c>transfers</c>: Orleans' transactions while silos die (rule 20).</summary>
 [Trait("Category", "Slow")]
-public sealed class TransactionTests(ITestOutputHelper output)
+public sealed class TransactionTests
 {
     [Theory]
-    [InlineData(CampaignStore.Postgres)]
-    [InlineData(CampaignStore.Embedded)]
-    public async Task Transactions_are_atomic_over_three_kills_of_silos(CampaignStore store)
+    [InlineData("postgres")]
+    [InlineData("embedded")]
+    public async Task Transactions_are_atomic_over_kills_after_writes_that_reached_only_one_replica(string store)
     {
-        var reason = store == CampaignStore.Postgres ? PostgresBinaries.SkipReason : null;
-        Skip.For(reason);
+        Skip.For(store == "postgres" ? PostgresBinaries.SkipReason : null);
+        await using var scope = new TestScope();
+        var campaign = scope.AddClient(
+            new LoggedProcess(
+                scope.PathOf("log"),
+                [
+                    "dotnet", "exec", Chaos.MixedSilo.Program, "transfers", "--store", store, "--hurried", "--gap", "1",
+                    "--count", "0", "--branches", "4", "--faults", "CutAndKill", "CutAndKill",
+                ]),
+            static running => running.Id is null ? Task.CompletedTask : running.StopAsync()); // It ends its silos.
 
-        var result = await RecoveryCampaign.RunAsync(recoveries: 3, seed: 1, output.WriteLine, store);
+        campaign.Start();
 
-        Assert.Equal([], result.Problems);
-        Assert.Equal(3, result.Recoveries);
-        Assert.True(result.Committed > 30, $"Only {result.Committed} transactions were committed.");
+        Assert.True(await campaign.WaitForExitAsync(TimeSpan.FromMinutes(15)) == 0, campaign.ReadLog());
+        Assert.Contains("Faults: 2 CutAndKill", campaign.ReadLog(), StringComparison.Ordinal);
     }
 }

@@ -16,8 +16,7 @@ public sealed class WeightFaultTests(ITestOutputHelper output)
     [Fact]
     public async Task The_heavier_zone_goes_on_during_a_cut_and_the_weights_then_change_to_the_other_one()
     {
-        var skipReason = await SiloNetwork.SkipReasonAsync();
-        Skip.For(skipReason);
+        Skip.For(await SiloNetwork.SkipReasonAsync());
         await using var network = await SiloNetwork.CreateAsync(4);
         await using var nodes = new GrowingNodes(4, Settings, network) { ZoneOf = ZoneOf };
         await nodes.CreateAsync(4, "init --weights 2,1,1,1 --accept-risk");

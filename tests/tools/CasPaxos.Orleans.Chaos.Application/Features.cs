@@ -26,6 +26,7 @@ public static class Features
     public const string Visits = "visits";
     public const string Gauges = "gauges";
     public const string Archive = "archive";
+    public const string Receipts = "receipts";
 
     public static long Parse(string number) => long.Parse(number, CultureInfo.InvariantCulture);
 
@@ -42,6 +43,7 @@ public static class Features
         Jobs => new Scheduling(),
         Baskets => new Baskets(),
         Archive => new Archive(),
+        Receipts => new Receipts(),
 #if SOAK
         Visits => new Visits(),
         Gauges => new Gauges(),

@@ -1,5 +1,6 @@
 using System.Net;
 using CasPaxos.Orleans.Chaos.Application;
+using CasPaxos.Orleans.Storage;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Configuration;
@@ -16,8 +17,18 @@ builder.Logging.SetMinimumLevel(LogLevel.Warning).AddSimpleConsole(log => log.Ti
 builder.Services.AddSingleton(_ => new Reporter(new Uri(settings["Reporter"]!)));
 builder.UseOrleans(silo =>
 {
-    silo.UseCasPaxosCluster(settings.GetSection("CasPaxos:Cluster"))
-        .Configure<ClusterOptions>(ids => (ids.ServiceId, ids.ClusterId) = ("events", settings["Silo:ClusterId"]!))
+    if (settings["Database"] is { } database) // A control on Orleans' own providers.
+    {
+        silo.UseAdoNetClustering(ado => (ado.Invariant, ado.ConnectionString) = ("Npgsql", database))
+            .AddAdoNetGrainStorageAsDefault(ado => (ado.Invariant, ado.ConnectionString) = ("Npgsql", database));
+    }
+    else
+    {
+        silo.UseCasPaxosCluster(settings.GetSection("CasPaxos:Cluster"))
+            .Services.Configure<CasPaxosGrainStorageOptions>("Default", settings.GetSection("Storage"));
+    }
+
+    silo.Configure<ClusterOptions>(settings.GetSection("Silo"))
         .ConfigureEndpoints(
             IPAddress.Parse(settings["Silo:AdvertisedIPAddress"] ?? "127.0.0.1"),
             settings.GetValue<int>("Silo:SiloPort"),

@@ -12,11 +12,10 @@ namespace CasPaxos.Orleans.Chaos;
 /// </summary>
 internal static class MixedSilo
 {
-    /// <summary>The name of a storage, and of its connection string in the configuration.</summary>
-    public const string Storage = "mariadb";
-
     /// <summary>The setting that lets a silo host the grains of the application.</summary>
     public const string HostsGrains = "Chaos:HostsGrains";
+
+    public static string Program { get; } = typeof(MixedSilo).Assembly.Location;
 
     /// <summary>Runs a command of the host.</summary>
     /// <param name="arguments">The command. The settings come from the environment.</param>

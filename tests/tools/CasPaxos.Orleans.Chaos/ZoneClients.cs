@@ -29,22 +29,12 @@ internal sealed class ZoneClients(Func<IGrainFactory, int, Task> call) : IAsyncD
 
     public static string ZoneOf(int number) => $"zone-{number}";
 
-    /// <summary>Lets a client of a zone find its gateways by asking nodes.</summary>
-    public static IClientBuilder UseNodes(IClientBuilder client, IEnumerable<Uri> nodes, string zone) =>
-        client.UseCasPaxosCluster(options =>
-        {
-            nodes.ToList().ForEach(node => options.Nodes.Add(node.OriginalString));
-            options.ClientSecrets.Add(SiloProcessCluster.ClientSecret);
-            options.Zone = zone;
-        });
-
-    /// <param name="join">Tells a client where the cluster is, and which zone is its own.</param>
-    public async Task StartAsync(Action<IClientBuilder, string> join)
+    public async Task StartAsync(SiloProcessCluster cluster)
     {
         for (var zone = 0; zone < Zones; zone++)
         {
             var log = new RecordingLogger();
-            _clients.Add((Build(join, ZoneOf(zone), log), log));
+            _clients.Add((Build(cluster, ZoneOf(zone), log), log));
             await _clients[^1].Host.StartAsync();
         }
 
@@ -73,13 +63,25 @@ internal sealed class ZoneClients(Func<IGrainFactory, int, Task> call) : IAsyncD
         }
     }
 
-    private static IHost Build(Action<IClientBuilder, string> join, string zone, RecordingLogger log)
+    private static IHost Build(SiloProcessCluster cluster, string zone, RecordingLogger log)
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Logging.AddProvider(log).SetMinimumLevel(LogLevel.None).AddFilter("CasPaxos", LogLevel.Information);
         builder.Services.Configure<ClusterOptions>(
             static ids => ids.ClusterId = ids.ServiceId = SiloProcessCluster.ClusterId);
-        return builder.UseOrleansClient(client => join(client, zone)).Build();
+        return builder.UseOrleansClient(client => _ = cluster.Nodes is []
+            ? client.UseCasPaxosClustering(options =>
+            {
+                cluster.Members.ForEach(database => options.ConnectionStrings.Add(database.Seed!));
+                options.AllowSharedServer = true;
+                options.Zone = zone;
+            })
+            : client.UseCasPaxosCluster(options =>
+            {
+                cluster.Members.ForEach(node => options.Nodes.Add(node.Address));
+                options.ClientSecrets.Add(SiloProcessCluster.ClientSecret);
+                options.Zone = zone;
+            })).Build();
     }
 
     private async Task<bool> CallAsync(IHost client, int grain)

@@ -46,6 +46,18 @@ public sealed class SiloNetwork : IAsyncDisposable, ILeftover
         }
     }
 
+    /// <summary>Creates the network if this machine allows one. Otherwise says why not, and returns null.</summary>
+    public static async Task<SiloNetwork?> TryCreateAsync(int silos)
+    {
+        if (await SkipReasonAsync() is { } reason)
+        {
+            Console.WriteLine($"No silo is cut off. {reason}");
+            return null;
+        }
+
+        return await CreateAsync(silos);
+    }
+
     /// <summary>Returns the address of a silo.</summary>
     public IPAddress AddressOf(int silo) => IPAddress.Parse($"{_subnet}.{10 + silo}");
 

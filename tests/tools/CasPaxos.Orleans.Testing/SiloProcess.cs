@@ -7,32 +7,58 @@ using CasPaxos.Testing;
 namespace CasPaxos.Orleans.Testing;
 
 /// <summary>A silo in a process of its own.</summary>
-public sealed class SiloProcess : LoggedProcess
+public sealed partial class SiloProcess : LoggedProcess
 {
-    private readonly IReadOnlyDictionary<string, string> _settings;
+    private readonly string _command;
 
-    private SiloProcess(
-        IReadOnlyDictionary<string, string> settings,
-        string log,
-        string command,
-        IReadOnlyList<string> launcher,
-        string program)
-        : base(
-            log,
-            [
-                .. launcher, .. WordsOf(program),
-                .. command.Split(' ', StringSplitOptions.RemoveEmptyEntries),
-            ],
-            settings.ToDictionary(setting => VariableOf(setting.Key), setting => setting.Value)) =>
-        _settings = settings;
+    internal SiloProcess(string log, string command, string? program)
+        : base(log, [])
+    {
+        _command = command;
+        Program = program ?? Path.Combine(AppContext.BaseDirectory, "caspaxos-silo.dll");
+    }
+
+    /// <summary>Its place in its cluster.</summary>
+    public int Number { get; internal init; }
+
+    /// <summary>The path of its program. A change takes effect at the next start.</summary>
+    public string Program
+    {
+        get;
+        set
+        {
+            field = value;
+            FurtherArguments = Line;
+        }
+    }
+
+    /// <summary>A command that starts the program. A change takes effect at the next start.</summary>
+    public IReadOnlyList<string> Launcher
+    {
+        get => field ?? [];
+        set
+        {
+            field = value;
+            FurtherArguments = Line;
+        }
+    }
+
+    /// <summary>Its settings, by the names of their environment variables.</summary>
+    public IReadOnlyDictionary<string, string> Settings => Environment.AsReadOnly();
 
     /// <summary>The address of the HTTP API; null if the settings do not contain it.</summary>
-    public Uri? HttpUrl => _settings.TryGetValue("Silo:HttpUrl", out var url) ? new Uri(url) : null;
+    public Uri? HttpUrl => Environment.TryGetValue("Silo__HttpUrl", out var url) ? new Uri(url) : null;
 
     /// <summary>The address for Orleans clients.</summary>
     public IPEndPoint Gateway => new(
-        IPAddress.Parse(_settings.GetValueOrDefault("Silo:AdvertisedIPAddress", "127.0.0.1")),
-        int.Parse(_settings["Silo:GatewayPort"], CultureInfo.InvariantCulture));
+        IPAddress.Parse(Settings.GetValueOrDefault("Silo__AdvertisedIPAddress", "127.0.0.1")),
+        int.Parse(Environment["Silo__GatewayPort"], CultureInfo.InvariantCulture));
+
+    /// <summary>The folder with the store of its node.</summary>
+    public string DataDirectory => Environment["CasPaxos__Cluster__DataDirectory"];
+
+    private string[] Line =>
+        [.. Launcher, .. WordsOf(Program), .. _command.Split(' ', StringSplitOptions.RemoveEmptyEntries)];
 
     /// <summary>Starts the process, and does not wait until the silo is ready.</summary>
     /// <param name="settings">
@@ -49,7 +75,8 @@ public sealed class SiloProcess : LoggedProcess
         IReadOnlyList<string>? launcher = null,
         string? program = null)
     {
-        var silo = new SiloProcess(settings, log, command, launcher ?? [], program ?? Program);
+        var silo = new SiloProcess(log, command, program) { Launcher = launcher ?? [] };
+        silo.Set(settings);
         silo.Start();
         return silo;
     }
@@ -60,21 +87,32 @@ public sealed class SiloProcess : LoggedProcess
     /// </exception>
     public async Task WaitUntilReadyAsync(TimeSpan? timeout = null)
     {
-        using var http = new HttpClient { Timeout = TimeSpan.FromSeconds(5) };
         var began = Stopwatch.GetTimestamp();
-        while (true)
+        while (!await IsReadyAsync())
         {
-            if (await IsOkAsync(http, "health/ready"))
-            {
-                return;
-            }
-
-            if (Id is null || Stopwatch.GetElapsedTime(began) > (timeout ?? TimeSpan.FromSeconds(180)))
+            if ((_supervision is null && Id is null)
+                || Stopwatch.GetElapsedTime(began) > (timeout ?? TimeSpan.FromSeconds(180)))
             {
                 throw new InvalidOperationException($"The silo did not become ready: {ReadLog()}");
             }
 
             await Task.Delay(50);
+        }
+    }
+
+    /// <summary>Asks the silo once whether it is ready.</summary>
+    public async Task<bool> IsReadyAsync()
+    {
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        http.Timeout = TimeSpan.FromSeconds(5);
+        try
+        {
+            using var answer = await http.GetAsync(new Uri(HttpUrl!, "health/ready"));
+            return answer.IsSuccessStatusCode;
+        }
+        catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException)
+        {
+            return false;
         }
     }
 
@@ -102,6 +140,10 @@ public sealed class SiloProcess : LoggedProcess
     /// </summary>
     public void Set(string setting, string value) => Environment[VariableOf(setting)] = value;
 
+    /// <summary>Changes several settings.</summary>
+    public void Set(IEnumerable<KeyValuePair<string, string>> settings) =>
+        settings.ToList().ForEach(setting => Set(setting.Key, setting.Value));
+
     /// <summary>Kills the silo if it is running, starts it again, and waits until it is ready.</summary>
     public async Task RestartAsync()
     {
@@ -110,27 +152,11 @@ public sealed class SiloProcess : LoggedProcess
         await WaitUntilReadyAsync();
     }
 
-    /// <summary>The program of the silo. The build copies it to each project that refers to the silo.</summary>
-    private static string Program { get; } = Path.Combine(AppContext.BaseDirectory, "caspaxos-silo.dll");
-
     /// <summary>On Windows, the build makes an .exe for each program, which needs no dotnet on the PATH.</summary>
     private static string[] WordsOf(string program) =>
         OperatingSystem.IsWindows() ? [Path.ChangeExtension(program, "exe")] : ["dotnet", "exec", program];
 
     private static string VariableOf(string setting) => setting.Replace(":", "__", StringComparison.Ordinal);
-
-    private async Task<bool> IsOkAsync(HttpClient http, string path)
-    {
-        try
-        {
-            using var answer = await http.GetAsync(new Uri(HttpUrl!, path));
-            return answer.IsSuccessStatusCode;
-        }
-        catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException)
-        {
-            return false;
-        }
-    }
 
     /// <inheritdoc/>
     public override string ToString() =>

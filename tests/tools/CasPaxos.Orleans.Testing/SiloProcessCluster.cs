@@ -6,60 +6,13 @@ using CasPaxos.Testing;
 
 namespace CasPaxos.Orleans.Testing;
 
-/// <summary>Options of a <see cref="SiloProcessCluster"/>.</summary>
-public sealed record SiloProcessClusterOptions
-{
-    /// <summary>
-    /// The number of silos. Silo 0 belongs to slot 0, and so on. Silos without a slot of the same number belong to
-    /// none. Default 3.
-    /// </summary>
-    public int Silos { get; init; } = 3;
-
-    /// <summary>Settings of all silos. They replace the settings of the test harness.</summary>
-    public IReadOnlyDictionary<string, string> Settings { get; init; } = new Dictionary<string, string>();
-
-    /// <summary>Returns settings of one silo, by its number. They replace all other settings.</summary>
-    public Func<int, IReadOnlyDictionary<string, string>> SettingsOf { get; init; } =
-        _ => new Dictionary<string, string>();
-
-    /// <summary>Returns the command that starts a silo, by its number, for example in a network namespace.</summary>
-    public Func<int, IReadOnlyList<string>> LauncherOf { get; init; } = _ => [];
-
-    /// <summary>
-    /// The program of the silos. Its commands are <c>run</c>, and <c>init</c> for slots that only this program knows.
-    /// Null for the host in <c>silo</c>.
-    /// </summary>
-    public string? Program { get; init; }
-
-    /// <summary>Returns the address of a node, by its number. Null for addresses on the loopback interface.</summary>
-    public Func<int, Uri>? NodeAddressOf { get; init; }
-
-    /// <summary>The database with the membership tables. Null for a new database on the server of slot 0.</summary>
-    public string? MembershipConnectionString { get; init; }
-
-    /// <summary>Configures the clients of these silos, for example with TLS.</summary>
-    public Action<IClientBuilder> ConfigureClient { get; init; } = static _ => { };
-
-    /// <summary>Stores the membership table in registers, and not in tables of a database. Default false.</summary>
-    public bool MembershipInRegisters { get; init; }
-}
-
 /// <summary>
-/// A cluster of silos, each in a process of its own. They store the registers in the servers of a <see
-/// cref="PostgresTestCluster"/>, or in their own files.
+/// A cluster of silos, each in a process of its own, and if wanted in a network namespace. They store the registers in
+/// their own files, or in database servers.
 /// </summary>
-public sealed partial class SiloProcessCluster : IAsyncDisposable
+public partial class SiloProcessCluster(SiloProcessClusterOptions options) : IAsyncDisposable
 {
-    private readonly TestScope _scope;
-
-    private SiloProcessCluster(
-        TestScope scope, IReadOnlyList<SiloProcess> silos, IReadOnlyList<IPEndPoint> gateways, string membership)
-    {
-        _scope = scope;
-        Silos = silos;
-        Gateways = gateways;
-        MembershipConnectionString = membership;
-    }
+    private readonly List<SiloProcess> _silos = [];
 
     /// <summary>The Orleans cluster id and service id of all silos and clients.</summary>
     public const string ClusterId = "caspaxos-test";
@@ -72,43 +25,42 @@ public sealed partial class SiloProcessCluster : IAsyncDisposable
     /// <summary>The secret with which clients authenticate when they ask nodes for gateways.</summary>
     public const string ClientSecret = "a secret of clients that are only tests";
 
-    internal Action<IClientBuilder> ConfigureClient { get; private init; } = static _ => { };
+    public SiloProcessClusterOptions Options => options;
+
+    /// <summary>Owns the silos, servers and commands, and has the folder with their logs.</summary>
+    public TestScope Scope { get; } = new("nodes");
 
     /// <summary>The silos, in the order of their slots.</summary>
-    public IReadOnlyList<SiloProcess> Silos { get; }
+    public IReadOnlyList<SiloProcess> Silos => _silos;
+
+    /// <summary>The replicas that settings and commands name. Empty on a <see cref="PostgresTestCluster"/>.</summary>
+    public List<TestReplica> Members { get; } = [];
+
+    /// <summary>How long a silo may take to become ready.</summary>
+    public TimeSpan StartTimeout { get; set; } = TimeSpan.FromMinutes(3);
 
     /// <summary>The addresses for Orleans clients, in the order of the silos.</summary>
-    public IReadOnlyList<IPEndPoint> Gateways { get; }
+    public IReadOnlyList<IPEndPoint> Gateways => [.. Silos.Select(static silo => silo.Gateway)];
 
     /// <summary>The addresses of the HTTP APIs, in the order of the silos.</summary>
     public IReadOnlyList<Uri> HttpUrls => [.. Silos.Select(silo => silo.HttpUrl!)];
 
     /// <summary>The database with the membership tables. Not used if the membership table is in registers.</summary>
-    public string MembershipConnectionString { get; }
+    public string MembershipConnectionString { get; private set; } = "";
 
     /// <summary>The addresses of the nodes, in the order of the slots. Empty if the registers are in servers.</summary>
-    public IReadOnlyList<Uri> Nodes { get; private init; } = [];
+    public IReadOnlyList<Uri> Nodes => [.. Members.OfType<NodeReplica>().Select(static node => node.Location)];
+
+    internal Action<IClientBuilder> ConfigureClient => options.ConfigureClient;
 
     /// <summary>Starts silos that store the registers in PostgreSQL, and waits until all are ready.</summary>
     /// <param name="postgres">The databases of the slots. The caller must dispose them.</param>
     /// <param name="options">Null for the defaults.</param>
     public static Task<SiloProcessCluster> StartAsync(
-        PostgresTestCluster postgres, SiloProcessClusterOptions? options = null) =>
-        StartAsync(new TestScope("silos"), postgres, options ?? new()); // Made here, the scope sees the test fail.
-
-    private static async Task<SiloProcessCluster> StartAsync(
-        TestScope scope, PostgresTestCluster postgres, SiloProcessClusterOptions options)
+        PostgresTestCluster postgres, SiloProcessClusterOptions? options = null)
     {
-        var membership = options.MembershipConnectionString
-            ?? postgres.Servers[0].ConnectionString($"membership_{Guid.NewGuid():n}");
-        if (!options.MembershipInRegisters)
-        {
-            await ClusteringTables.ApplyAsync(membership, CancellationToken.None);
-        }
-
-        var cluster = Start(
-            scope, membership, [], options, number => SettingsOf(scope, postgres, options, membership, number));
-        return await cluster.WhenReadyAsync(Task.CompletedTask);
+        var cluster = new SiloProcessCluster(options ?? new()); // Made here, its scope sees the test fail.
+        return cluster.UnlessFailedAsync(cluster.StartOnAsync(postgres));
     }
 
     /// <summary>
@@ -120,72 +72,47 @@ public sealed partial class SiloProcessCluster : IAsyncDisposable
     public static Task<SiloProcessCluster> StartNodesAsync(
         SiloProcessClusterOptions? options = null, int slots = 3)
     {
-        options ??= new SiloProcessClusterOptions();
-        var scope = new TestScope("nodes");
-        var addressOf = options.NodeAddressOf ?? (_ => new Uri($"http://127.0.0.1:{scope.NextPort()}"));
-        Uri[] nodes = [.. Enumerable.Range(0, slots).Select(addressOf)];
-        var cluster = Start(scope, "", nodes, options, number => NodeSettings(scope, nodes, options, number));
-        return cluster.WhenReadyAsync(options.Program is { } program
-            ? InitializeAsync(program, NodeSettings(scope, nodes, options, slots), scope)
-            : TestNodes.InitializeAsync(nodes));
+        var cluster = new SiloProcessCluster((options ?? new()) with { Replicas = slots });
+        return cluster.UnlessFailedAsync(
+            cluster.StartAsync(options?.Program is null ? null : cluster.InitializeWithProgramAsync));
     }
 
-    /// <summary>Initialises a cluster with the program of its silos, as an operator does.</summary>
-    private static async Task InitializeAsync(
-        string program, Dictionary<string, string> settings, TestScope scope)
+    /// <summary>Starts the silos, prepared unless they are, initialises the cluster, and waits for them.</summary>
+    /// <param name="initialize">Null for <see cref="InitializeAsync"/>.</param>
+    public async Task StartAsync(Func<Task>? initialize = null)
     {
-        await using var init = SiloProcess.Start(
-            settings, scope.PathOf("init.log"), "init", program: program);
+        await (Silos.Count == 0 ? PrepareAsync() : Task.CompletedTask);
+        _silos.ForEach(options.IsSupervised ? static silo => silo.Release() : static silo => silo.Start());
+        Task[] both = [WaitUntilReadyAsync(Silos), (initialize ?? InitializeAsync)()];
+        await await Task.WhenAny(both); // If one fails, the other would wait for minutes.
+        await Task.WhenAll(both);
+    }
+
+    /// <summary>Makes a cluster of the members.</summary>
+    public Task InitializeAsync() => Members is [] ? Task.CompletedTask
+        : options.Store == ReplicaKind.Embedded ? TestNodes.InitializeAsync(Nodes)
+        : options.Store == ReplicaKind.Mixed ? InitializeWithProgramAsync()
+        : RunCommandAsync("init");
+
+    /// <summary>Initialises the cluster with the program of its silos.</summary>
+    public async Task InitializeWithProgramAsync()
+    {
+        await using var init = StartInit();
         if (await init.WaitForExitAsync() != 0)
         {
             throw new InvalidOperationException($"The cluster was not initialised: {init.ReadLog()}");
         }
     }
 
-    /// <summary>Returns the folder with the store of a node.</summary>
-    public string DataDirectoryOf(int slot) => DataDirectoryOf(_scope, slot);
-
-    private static string DataDirectoryOf(TestScope scope, int slot) => scope.PathOf($"node-{slot}");
-
-    private static SiloProcessCluster Start(
-        TestScope scope,
-        string membership,
-        IReadOnlyList<Uri> nodes,
-        SiloProcessClusterOptions options,
-        Func<int, Dictionary<string, string>> settingsOf)
-    {
-        var settings = Enumerable.Range(0, options.Silos).Select(settingsOf).ToArray();
-        var silos = settings
-            .Select((each, number) => scope.AddSilo(SiloProcess.Start(
-                each,
-                scope.PathOf($"silo-{number}.log"),
-                launcher: options.LauncherOf(number),
-                program: options.Program)))
-            .ToArray();
-        return new SiloProcessCluster(scope, silos, [.. silos.Select(silo => silo.Gateway)], membership)
-        {
-            Nodes = nodes,
-            ConfigureClient = options.ConfigureClient,
-        };
-    }
-
-    private async Task<SiloProcessCluster> WhenReadyAsync(Task initialised)
-    {
-        try
-        {
-            await Task.WhenAll(Silos.Select(silo => silo.WaitUntilReadyAsync()));
-            await initialised;
-            return this;
-        }
-        catch
-        {
-            await DisposeAsync();
-            throw;
-        }
-    }
+    public Task WaitUntilReadyAsync(IEnumerable<SiloProcess> silos) =>
+        Task.WhenAll(silos.Select(silo => silo.WaitUntilReadyAsync(StartTimeout)));
 
     /// <summary>Kills all silos and removes their logs, unless the test has failed.</summary>
-    public ValueTask DisposeAsync() => _scope.DisposeAsync();
+    public ValueTask DisposeAsync()
+    {
+        GC.SuppressFinalize(this);
+        return Scope.DisposeAsync();
+    }
 
     /// <summary>
     /// Starts all silos that have ended. Waits until every silo sees all silos as active, all slots serve, and the
@@ -269,20 +196,6 @@ public sealed partial class SiloProcessCluster : IAsyncDisposable
         && status.Slots.All(slot =>
             slot.Serves && (slot.Slot >= silos || slot.Acceptors.All(acceptor => acceptor is { AtHome: true })));
 
-    private static Dictionary<string, string> NodeSettings(
-        TestScope scope, Uri[] nodes, SiloProcessClusterOptions options, int number)
-    {
-        var settings = CommonSettings(number, scope);
-        var node = number < nodes.Length ? number : default(int?);
-        foreach (var (name, value) in TestNodes.SettingsOf(nodes, node, DataDirectoryOf(scope, number)))
-        {
-            settings[name] = value;
-        }
-
-        settings["CasPaxos:Cluster:ClientSecrets:0"] = ClientSecret;
-        return AddOptions(settings, options, number);
-    }
-
     /// <summary>Returns the names of a silo, and free ports for it.</summary>
     /// <param name="number">The number of the silo.</param>
     /// <param name="scope">Lends the ports. Without one, they stay taken until the process ends.</param>
@@ -303,40 +216,42 @@ public sealed partial class SiloProcessCluster : IAsyncDisposable
             "Silo:DrainTime");
     }
 
-    private static Dictionary<string, string> SettingsOf(
-        TestScope scope, PostgresTestCluster postgres, SiloProcessClusterOptions options, string membership, int number)
+    private async Task StartOnAsync(PostgresTestCluster postgres)
     {
-        var settings = CommonSettings(number, scope);
+        MembershipConnectionString = options.MembershipConnectionString
+            ?? postgres.Servers[0].ConnectionString($"membership_{Guid.NewGuid():n}");
+        var settings = postgres.ConnectionStrings.Index()
+            .ToDictionary(static slot => $"CasPaxos:Slots:{slot.Index}:ConnectionString", static slot => slot.Item);
         settings["Silo:Clustering"] = nameof(ClusteringKind.CasPaxos);
         settings["CasPaxos:ClusterSecrets:0"] = ClusterSecret;
         if (!options.MembershipInRegisters)
         {
+            await ClusteringTables.ApplyAsync(MembershipConnectionString, CancellationToken.None);
             settings["Silo:Clustering"] = nameof(ClusteringKind.AdoNet);
-            settings["Silo:ClusteringConnectionString"] = membership;
+            settings["Silo:ClusteringConnectionString"] = MembershipConnectionString;
         }
 
-        for (var slot = 0; slot < postgres.ConnectionStrings.Count; slot++)
+        for (var number = 0; number < options.Silos; number++)
         {
-            settings[$"CasPaxos:Slots:{slot}:ConnectionString"] = postgres.ConnectionStrings[slot];
+            Apply(AddSilo(), settings);
+            Configure(Silos[number], number < postgres.Servers.Count ? [("CasPaxos:Slot", Text(number))] : []);
         }
 
-        if (number < postgres.ConnectionStrings.Count)
-        {
-            settings["CasPaxos:Slot"] = Text(number);
-        }
-
-        return AddOptions(settings, options, number);
+        await StartAsync();
     }
 
-    private static Dictionary<string, string> AddOptions(
-        Dictionary<string, string> settings, SiloProcessClusterOptions options, int number)
+    private async Task<SiloProcessCluster> UnlessFailedAsync(Task start)
     {
-        foreach (var (name, value) in options.Settings.Concat(options.SettingsOf(number)))
+        try
         {
-            settings[name] = value;
+            await start;
+            return this;
         }
-
-        return settings;
+        catch
+        {
+            await DisposeAsync();
+            throw;
+        }
     }
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);

@@ -9,7 +9,7 @@ using CasPaxos.Testing;
 namespace CasPaxos.Orleans.Chaos;
 
 /// <summary>Follows the runbooks. If another event makes a command fail, it repeats the command.</summary>
-internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : IAsyncDisposable
+internal sealed class EventOperator(ApplicationCluster cluster, Timeline timeline)
 {
     private const int Refused = 2;
     private const int Absent = 3;
@@ -21,7 +21,6 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
     private (long Began, long Ended) _backup;
     private Task _restoring = Task.CompletedTask;
     private int _restores;
-    private volatile bool _isDisposed;
 
     /// <summary>How long a command may take; null for a few minutes.</summary>
     public TimeSpan? CommandTime { get; init; }
@@ -29,14 +28,12 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
     /// <summary>True to give commands only their default timeout.</summary>
     public bool KeepsTimeout { get; init; }
 
-    private string Backup => Path.Combine(cluster.Folder.FullName, $"backup-{_backup.Began}.jsonl");
-
-    private Uri[] Addresses => [.. cluster.Nodes.Select(static node => node.Node)];
+    private string Backup => cluster.Scope.PathOf($"backup-{_backup.Began}.jsonl");
 
     public async Task InitializeAsync()
     {
-        await (cluster.Databases is not null ? RunOnceAsync("init")
-            : cluster.Teams == 1 ? TestNodes.InitializeAsync(Addresses)
+        await (cluster.HasDatabases ? RunOnceAsync("init")
+            : cluster.Teams == 1 ? cluster.InitializeAsync()
             : InsistAsync(() => RunAsync($"init --teams {cluster.Teams} --wait 170 --resume")));
         await TurnLogsOnAsync();
     }
@@ -48,7 +45,7 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
         var (restores, restoring) = (_restores, _restoring);
         try
         {
-            var nodes = await TestNodes.OpenAsync(Addresses);
+            var nodes = await TestNodes.OpenAsync(cluster.Nodes);
             if (restoring.IsCompleted && restores == _restores)
             {
                 return (new RegisterClient(nodes.Configuration, nodes.Acceptors), nodes);
@@ -78,7 +75,7 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
             () => RunLaterAsync($"import {Backup} --overwrite", isFar), Problems);
         string[] conflicts = [.. output.Split('\n').SelectMany(static line => line.Split('\t').Skip(1))];
         timeline.Rollbacks.Enqueue(new(_backup, (began, Timeline.Now), IsRestore: false, conflicts));
-        EventRun.Report($"  The import has ended with {exitCode}. {output.Trim().Split('\n')[^1]}");
+        Report.Line($"  The import has ended with {exitCode}. {output.Trim().Split('\n')[^1]}");
     }
 
     /// <summary>Ends all processes of the cluster, and restores the backup into empty nodes.</summary>
@@ -95,21 +92,21 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
         foreach (var shard in shards)
         {
             var (_, output) = await InsistAsync(() => RunLaterAsync($"durable-jobs resume {shard!["id"]}"), Refused);
-            EventRun.Report($"  {output.Trim().Split('\n')[^1]}");
+            Report.Line($"  {output.Trim().Split('\n')[^1]}");
         }
 
         return shards.Count;
     }
 
     /// <summary>Returns the slot of a node.</summary>
-    public async Task<string> FindSlotAsync(Machine node) =>
-        SlotOf(node.Node, (await InsistAsync(() => RunAsync("cluster show --json"))).Output)!;
+    public async Task<string> FindSlotAsync(SiloProcess node) => SlotOf(
+        cluster.Members[node.Number].Location, (await InsistAsync(() => RunAsync("cluster show --json"))).Output)!;
 
     /// <summary>Loses a node for good, and replaces it by an empty one with another address.</summary>
-    public async Task ReplaceAsync(Machine node, string slot)
+    public async Task ReplaceAsync(SiloProcess node, string slot)
     {
         await _restoring;
-        var (restores, lost) = (_restores, node.Node);
+        var (restores, lost) = (_restores, cluster.Members[node.Number].Location);
         await node.HoldDownAsync();
         await cluster.WipeAsync(node, takesNewAddress: true);
         node.Release();
@@ -118,7 +115,7 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
             await (cluster.Teams > 1 && restores == _restores ? AbortHandOverAsync() : Task.CompletedTask);
 
             // A restore makes a new cluster of the present nodes, so nothing is left to replace.
-            var replace = $"cluster replace --slot {slot} --with {cluster.ReplicaOf(node)}";
+            var replace = $"cluster replace --slot {slot} --with {cluster.Members[node.Number].Seed}";
             var result = restores == _restores ? await RunAsync(replace) : (ExitCode: 0, Output: "");
             return result.ExitCode != 0 && restores == _restores && (await RunAsync("cluster resume")).ExitCode == 0
                 && await RunAsync("cluster show --json") is (0, var members) && SlotOf(lost, members) is null
@@ -133,14 +130,8 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
     public async Task RunOnceAsync(string command)
     {
         var (exitCode, output) = await RunAsync(command);
-        EventRun.Report($"  {output.Trim().Split('\n')[^1]}");
+        Report.Line($"  {output.Trim().Split('\n')[^1]}");
         Expect.That(exitCode == 0, $"'{command}' ends with {exitCode}: {output}");
-    }
-
-    public async ValueTask DisposeAsync()
-    {
-        _isDisposed = true;
-        await Task.WhenAll(_commands.Select(static command => command.DisposeAsync().AsTask()));
     }
 
     /// <summary>Warnings may precede the line of JSON.</summary>
@@ -165,16 +156,20 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
     {
         _restores++;
         var began = Timeline.Now;
-        List<Machine> machines = [.. cluster.Nodes, .. cluster.Guest is { } guest ? [guest] : Array.Empty<Machine>()];
-        await Task.WhenAll(machines.Select(static machine => machine.HoldDownAsync())
-            .Concat(_commands.Select(static command => command.KillAsync())));
+        await Task.WhenAll(cluster.Hosts.Select(static silo => silo.HoldDownAsync())
+            .Concat(_commands.Append(cluster.Guest).Select(static other => other?.KillAsync() ?? Task.CompletedTask)));
         if (!isSecret)
         {
             timeline.Rollbacks.Enqueue(new(_backup, (began, Timeline.Now), IsRestore: true, Conflicts: []));
         }
 
-        await Task.WhenAll(machines.Select(machine => cluster.WipeAsync(machine, takesNewAddress: false)));
-        machines.ForEach(static machine => machine.Release());
+        foreach (var silo in cluster.Hosts)
+        {
+            await cluster.WipeAsync(silo, takesNewAddress: false);
+        }
+
+        Array.ForEach(cluster.Hosts, static silo => silo.Release());
+        await (cluster.Guest is { Id: null } guest ? Task.Run(guest.Start) : Task.CompletedTask);
         await InsistAsync(() => RunAsync($"restore {Backup} --init --teams {cluster.Teams}"));
         await TurnLogsOnAsync();
     }
@@ -182,10 +177,10 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
     /// <summary>A restore leaves no change log, and neither does an interrupted replacement.</summary>
     private async Task TurnLogsOnAsync()
     {
-        if (cluster.Databases is not null)
+        if (cluster.HasDatabases)
         {
             await InsistAsync(() => RunAsync("cluster change-log on"));
-            EventRun.Report("  Each database has a change log.");
+            Report.Line("  Each database has a change log.");
         }
     }
 
@@ -214,22 +209,13 @@ internal sealed class EventOperator(EventCluster cluster, Timeline timeline) : I
 
     private async Task<(int ExitCode, string Output)> RunAsync(string command, bool isFar = false)
     {
-        ObjectDisposedException.ThrowIf(_isDisposed, this);
-        var log = Path.Combine(cluster.Folder.FullName, $"{DateTime.Now:HHmmss.ffff}-{command.Split(' ')[0]}.log");
-        var cables = cluster.Nodes.Where(_ => isFar).Select(static node =>
-            new TcpProxy(node.Node.Port) { Target = IPAddress.Parse(node.Node.Host), Delay = Distance }).ToList();
-        var addresses = cluster.Nodes.Select(node =>
-            cluster.ReplicaOf(node, isFar ? new Uri($"http://127.0.0.1:{cables[node.Place].Port}") : null));
-        var process = SiloProcess.Start(
-            new Dictionary<string, string>
-            {
-                ["CASPAXOS_SECRET"] = TestNodes.ClusterSecret,
-                ["CASPAXOS_DIRECT"] = string.Join('|', addresses),
-            },
-            log,
-            $"{command} --allow-shared-server{(KeepsTimeout ? "" : " --timeout 10")}",
-            [],
-            Path.Combine(AppContext.BaseDirectory, "caspaxos-cli.dll"));
+        var members = cluster.Members.ToArray();
+        var cables = members.Where(_ => isFar).Select(static member => member.Location)
+            .Select(static far => new TcpProxy(far.Port) { Target = IPAddress.Parse(far.Host), Delay = Distance })
+            .ToList();
+        var process = cluster.StartCommand(
+            KeepsTimeout ? command : $"{command} --timeout 10",
+            members.Select((member, slot) => isFar ? member.SeedAt("127.0.0.1", cables[slot].Port) : member.Seed));
         _commands.Enqueue(process);
         try
         {

@@ -2,13 +2,16 @@ namespace CasPaxos.Orleans.Chaos;
 
 /// <summary>The time of day of the processes that start with <see cref="Launcher"/>. It uses libfaketime.</summary>
 /// <param name="file">Holds the offset. The library reads it every second.</param>
-internal sealed class FakeClock(string file)
+internal sealed class FakeClock(string file, int hours)
 {
     private static readonly string? Library = Directory.GetDirectories("/usr/lib")
         .Concat(["/usr/lib", "/usr/lib64"])
         .Select(static folder => Path.Combine(folder, "faketime", "libfaketimeMT.so.1")).FirstOrDefault(File.Exists);
 
     public static string? SkipReason => Library is null ? "A clock can jump only with the package libfaketime." : null;
+
+    /// <summary>How far it is to jump.</summary>
+    public int Hours => hours;
 
     public string[] Launcher =>
     [
@@ -23,10 +26,10 @@ internal sealed class FakeClock(string file)
         File.Delete($"/dev/shm/sem.faketime_sem_{process}");
     }
 
-    public void Set(int hours)
+    public void Set(int offset)
     {
         // The library must never find half a file.
-        File.WriteAllText($"{file}.next", $"{hours:+0;-0}h\n");
+        File.WriteAllText($"{file}.next", $"{offset:+0;-0}h\n");
         File.Move($"{file}.next", file, overwrite: true);
     }
 }

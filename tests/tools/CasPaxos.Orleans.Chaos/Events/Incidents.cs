@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using CasPaxos.Orleans.Chaos.Application;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 
 namespace CasPaxos.Orleans.Chaos;
@@ -9,17 +10,18 @@ namespace CasPaxos.Orleans.Chaos;
 /// beginning of an event never waits for a healthy cluster; what needs one is prepared before.
 /// </summary>
 internal sealed class Incidents(
-    Round round, Random random, EventCluster cluster, EventOperator commands, Timeline timeline,
+    Round round, Random random, ApplicationCluster cluster, EventOperator commands, Timeline timeline,
     StreamWorkload? streams)
 {
-    private static readonly string Present = AppContext.BaseDirectory;
-
     /// <summary>Each event takes the first, so that two events hit different nodes.</summary>
-    private readonly Queue<Machine> _victims = new(cluster.Nodes.OrderBy(_ => random.Next()));
+    private readonly Queue<SiloProcess> _victims = new(cluster.Hosts.OrderBy(_ => random.Next()));
     private string _slot = "";
 
     /// <summary>True to keep a restore from the judge.</summary>
     public bool IsControl { get; init; }
+
+    /// <summary>The clock of the first silo, if it is to jump.</summary>
+    public FakeClock? Clock { get; init; }
 
     /// <summary>Null if the cluster has one team.</summary>
     public HandOvers? HandOvers { get; init; }
@@ -45,6 +47,8 @@ internal sealed class Incidents(
         await (round.Has(Incident.Clock) && wasAlone ? commands.ResumeExpiryAsync() : Task.CompletedTask);
     }
 
+    private static int TeamOf(SiloProcess silo) => silo.Number / ApplicationCluster.TeamSize;
+
     private static Func<Task> Until(Task task) => () => task;
 
     private static Func<Task> After(TimeSpan duration, Func<Task> end) => async () =>
@@ -55,49 +59,49 @@ internal sealed class Incidents(
 
     private static Func<Task> After(TimeSpan duration, Action end) => After(duration, () => Task.Run(end));
 
-    private static async Task<Func<Task>> HoldDownAsync(Machine[] machines, TimeSpan duration, bool isOrderly = false)
+    private static async Task<Func<Task>> HoldDownAsync(SiloProcess[] silos, TimeSpan duration, bool isOrderly = false)
     {
-        await Task.WhenAll(machines.Select(machine => machine.HoldDownAsync(isOrderly)));
-        return After(duration, () => Array.ForEach(machines, static machine => machine.Release()));
+        await Task.WhenAll(silos.Select(silo => silo.HoldDownAsync(isOrderly)));
+        return After(duration, () => Array.ForEach(silos, static silo => silo.Release()));
     }
 
-    private static Func<Task> Pause(Machine[] machines, TimeSpan duration)
+    private static Func<Task> Pause(SiloProcess[] silos, TimeSpan duration)
     {
-        Array.ForEach(machines, static machine => machine.Pause(true));
-        return After(duration, () => Array.ForEach(machines, static machine => machine.Pause(false)));
+        Array.ForEach(silos, static silo => silo.Freeze(true));
+        return After(duration, () => Array.ForEach(silos, static silo => silo.Freeze(false)));
     }
 
-    private static async Task UpgradeAsync(Machine machine)
+    private static async Task UpgradeAsync(SiloProcess silo)
     {
-        await machine.HoldDownAsync(isOrderly: true);
-        machine.Programs = Present;
-        machine.Release();
+        await silo.HoldDownAsync(isOrderly: true);
+        silo.Program = ApplicationCluster.Present;
+        silo.Release();
     }
 
     /// <returns>Waits for the end of the event.</returns>
-    private async Task<Func<Task>> BeginAsync(Incident incident, Machine victim)
+    private async Task<Func<Task>> BeginAsync(Incident incident, SiloProcess victim)
     {
         // Sometimes too short, and sometimes long enough, for the others to declare a silo dead.
         var (fault, state) = (TimeSpan.FromSeconds(random.Next(2, 13)), TimeSpan.FromSeconds(random.Next(11, 15)));
-        Machine[] two = [victim, _victims.First(other => other.Team == victim.Team)];
+        SiloProcess[] two = [victim, _victims.First(other => TeamOf(other) == TeamOf(victim))];
         var variant = random.Next(6);
         var isFar = variant < 3;
-        EventRun.Report($"  {Round.NameOf(incident)}" + incident switch
+        Report.Line($"  {Round.NameOf(incident)}" + incident switch
         {
-            <= Incident.Stop => $": silo {victim.Place} for {fault.TotalSeconds} s",
-            Incident.FullDisk => $": nodes {two[0].Place} and {two[1].Place}",
+            <= Incident.Stop => $": silo {victim.Number} for {fault.TotalSeconds} s",
+            Incident.FullDisk => $": nodes {two[0].Number} and {two[1].Number}",
             Incident.Undo when isFar => ": the operator is far away",
-            Incident.Replace => $": node {victim.Place}",
+            Incident.Replace => $": node {victim.Number}",
             Incident.NewClusterId => variant % 2 == 0 ? ": after a stop" : ": after a kill",
-            Incident.Clock => $": silo 0 is {cluster.ClockHours:N0} hours {(variant % 2 == 0 ? "ahead" : "behind")}",
+            Incident.Clock => $": silo 0 is {Clock!.Hours:N0} hours {(variant % 2 == 0 ? "ahead" : "behind")}",
             _ => "",
         });
         return incident switch
         {
             Incident.Kill => await KillAsync([victim], fault),
             Incident.Stop => await HoldDownAsync([victim], fault, isOrderly: true),
-            Incident.KillAll => await KillAsync([.. cluster.Nodes], fault / 3),
-            Incident.Cut when cluster.Network is not null => await CutAsync([victim], fault),
+            Incident.KillAll => await KillAsync(cluster.Hosts, fault / 3),
+            Incident.Cut when cluster.Options.Network is not null => await CutAsync([victim], fault),
             Incident.Pause or Incident.Cut => Pause([victim], fault),
             Incident.Outage => await LoseQuorumAsync(two, variant),
             Incident.FullDisk => await FillAsync(two, state),
@@ -109,7 +113,7 @@ internal sealed class Incidents(
 
             // Longer than a second cluster waits for a sign of life from the first.
             Incident.SecondCluster => After(2 * state, () => StopSecondClusterAsync(isOrderly: variant % 2 == 0)),
-            Incident.Clock => await JumpAsync(hours: (variant % 2 == 0 ? 1 : -1) * cluster.ClockHours, state),
+            Incident.Clock => await JumpAsync(hours: (variant % 2 == 0 ? 1 : -1) * Clock!.Hours, state),
             Incident.ThrowingConsumer => Break(isBroken => streams?.Throws = isBroken, state),
             Incident.InactiveConsumer => Break(isBroken => streams?.CannotActivate = isBroken, state),
             _ => throw new UnreachableException(),
@@ -123,40 +127,41 @@ internal sealed class Incidents(
     }
 
     /// <summary>Kills silos, together with their databases if they have such.</summary>
-    private async Task<Func<Task>> KillAsync(Machine[] machines, TimeSpan duration)
+    private async Task<Func<Task>> KillAsync(SiloProcess[] silos, TimeSpan duration)
     {
-        var end = await HoldDownAsync(machines, duration);
-        var restarted = cluster.Databases is { } databases
-            ? await databases.InterruptAsync(machines, duration, isKill: true)
+        var end = await HoldDownAsync(silos, duration);
+        var restarted = cluster.HasDatabases
+            ? await cluster.InterruptAsync(silos, duration, ReplicaHarm.Killed)
             : Task.CompletedTask;
         return () => Task.WhenAll(end(), restarted);
     }
 
     /// <summary>The acceptor grain of a lost silo moves to another one, so only lost databases end a quorum.</summary>
-    private async Task<Func<Task>> LoseDatabasesAsync(EventDatabases databases, Machine[] two, bool isKill)
+    private async Task<Func<Task>> LoseDatabasesAsync(SiloProcess[] two, bool isKill)
     {
-        var ended = await databases.InterruptAsync(two, Timeouts.Outage, isKill);
+        var harm = isKill ? ReplicaHarm.Killed : ReplicaHarm.Paused;
+        var ended = await cluster.InterruptAsync(two, Timeouts.Outage, harm);
         timeline.AddOutage(Timeouts.Outage);
-        EventRun.Report($"    Databases {two[0].Place} and {two[1].Place} are {(isKill ? "killed" : "paused")}.");
+        Report.Line($"    Databases {two[0].Number} and {two[1].Number} are {(isKill ? "killed" : "paused")}.");
         return Until(ended);
     }
 
-    private async Task<Func<Task>> LoseQuorumAsync(Machine[] two, int variant)
+    private async Task<Func<Task>> LoseQuorumAsync(SiloProcess[] two, int variant)
     {
-        if (cluster.Databases is { } databases)
+        if (cluster.HasDatabases)
         {
-            return await LoseDatabasesAsync(databases, two, isKill: variant % 2 == 1);
+            return await LoseDatabasesAsync(two, isKill: variant % 2 == 1);
         }
 
         // If only one team fails, the other one rightly goes on acknowledging.
         var isTotal = cluster.Teams == 1 || random.Next(2) == 0;
-        Machine[] lost = [.. two, .. cluster.Nodes.Where(node => isTotal && node.Team != two[0].Team).Take(2)];
+        SiloProcess[] lost = [.. two, .. cluster.Hosts.Where(one => isTotal && TeamOf(one) != TeamOf(two[0])).Take(2)];
 
         // Only if disks hang do all silos live through it, with whatever they have given up meanwhile.
         var (harm, end) = variant switch
         {
             < 3 when cluster.Disks.Count > 0 => ("hang on their disks", await FreezeAsync(lost)),
-            3 when cluster.Network is not null => ("are cut off", await CutAsync(lost, Timeouts.Outage)),
+            3 when cluster.Options.Network is not null => ("are cut off", await CutAsync(lost, Timeouts.Outage)),
             0 or 2 or 4 => ("are paused", Pause(lost, Timeouts.Outage)),
             _ => ("are killed", await HoldDownAsync(lost, Timeouts.Outage)),
         };
@@ -165,88 +170,91 @@ internal sealed class Incidents(
             timeline.AddOutage(Timeouts.Outage);
         }
 
-        EventRun.Report($"    Silos {string.Join(" and ", lost.Select(static node => node.Place))} {harm}.");
+        Report.Line($"    Silos {string.Join(" and ", lost.Select(static node => node.Number))} {harm}.");
         return end;
     }
 
-    private async Task<Func<Task>> FreezeAsync(Machine[] machines)
+    private async Task<Func<Task>> FreezeAsync(SiloProcess[] silos)
     {
-        var disks = machines.Select(machine => cluster.Disks[machine.Place]).ToList();
+        var disks = silos.Select(silo => cluster.Disks[silo.Number]).ToList();
         await Task.WhenAll(disks.Select(static disk => disk.FreezeAsync()));
 
         // The time runs at once, since the other event cannot kill a process that hangs on its disk.
         return Until(After(Timeouts.Outage, () => Task.WhenAll(disks.Select(static disk => disk.ThawAsync())))());
     }
 
-    private async Task<Func<Task>> CutAsync(Machine[] machines, TimeSpan duration)
+    private async Task<Func<Task>> CutAsync(SiloProcess[] silos, TimeSpan duration)
     {
-        await cluster.CutAsync(machines, isCut: true);
-        return After(duration, () => cluster.CutAsync(machines, isCut: false));
+        await cluster.CutAsync(silos, isCut: true);
+        return After(duration, () => cluster.CutAsync(silos, isCut: false));
     }
 
-    private async Task<Func<Task>> FillAsync(Machine[] machines, TimeSpan duration)
+    private async Task<Func<Task>> FillAsync(SiloProcess[] silos, TimeSpan duration)
     {
-        var disks = machines.Select(machine => cluster.Disks[machine.Place]).ToList();
+        var disks = silos.Select(silo => cluster.Disks[silo.Number]).ToList();
         await Task.WhenAll(disks.Select(static disk => disk.FillAsync()));
         return After(duration, () => Task.WhenAll(disks.Select(static disk => disk.EmptyAsync())));
     }
 
     private async Task<Func<Task>> JumpAsync(int hours, TimeSpan duration)
     {
-        cluster.Clock!.Set(hours);
+        Clock!.Set(hours);
         await Task.Delay(TimeSpan.FromSeconds(1));
         return After(duration, async () =>
         {
-            cluster.Clock.Set(hours: 0);
+            Clock.Set(offset: 0);
             await Task.Delay(TimeSpan.FromSeconds(3));
 
             // Orleans cannot activate grains after its clock went back. It orders the silos of a port by their clocks.
-            var machine = cluster.Nodes[0];
-            await machine.HoldDownAsync(isOrderly: true);
-            machine.SiloPort = FreePorts.Next();
-            machine.Release();
+            var silo = cluster.Hosts[0];
+            await silo.HoldDownAsync(isOrderly: true);
+            silo.Set("Silo:SiloPort", $"{cluster.Scope.NextPort()}");
+            silo.Release();
         });
     }
 
     private async Task DeployAsync(bool isOrderly)
     {
-        await Task.WhenAll(cluster.Nodes.Select(node => node.HoldDownAsync(isOrderly)));
-        cluster.ChangeClusterId();
-        cluster.Nodes.ToList().ForEach(static node => node.Release());
+        await Task.WhenAll(cluster.Hosts.Select(node => node.HoldDownAsync(isOrderly)));
+        var clusterId = $"deployment-{Timeline.Now}";
+        Array.ForEach(cluster.Hosts, node => node.Set("Silo:ClusterId", clusterId));
+        cluster.Hosts.ToList().ForEach(static node => node.Release());
     }
 
     /// <summary>The silo may be refused, or may wait for the first cluster to end. Both are right.</summary>
     private async Task StartSecondClusterAsync()
     {
-        var guest = cluster.Guest = cluster.CreateMachine(EventCluster.Places - 1, Present);
-        guest.Supervise();
+        var guest = cluster.AddGuest($"second-{Timeline.Now}");
+        guest.Program = ApplicationCluster.Present;
+        guest.Start();
         using var limit = new CancellationTokenSource(cluster.Patience);
-        while (!limit.IsCancellationRequested && !await EventCluster.IsReadyAsync(guest))
+        while (!limit.IsCancellationRequested && !await guest.IsReadyAsync())
         {
             await Task.Delay(200);
         }
 
-        EventRun.Report($"  The second cluster {(limit.IsCancellationRequested ? "has not started" : "runs")}.");
+        Report.Line($"  The second cluster {(limit.IsCancellationRequested ? "has not started" : "runs")}.");
     }
 
     private async Task StopSecondClusterAsync(bool isOrderly)
     {
-        await cluster.Guest!.HoldDownAsync(isOrderly);
-        cluster.Guest = null;
+        var guest = cluster.Guest!;
+        cluster.Guest = null; // A restore must not start it again.
+        await guest.HoldDownAsync(isOrderly);
     }
 
     /// <summary>The events then meet old and new silos side by side.</summary>
     private async Task PrepareUpgradeAsync()
     {
-        await UpgradeAsync(cluster.Nodes[0]);
-        await cluster.WaitUntilReadyAsync([cluster.Nodes[0]]);
+        await UpgradeAsync(cluster.Hosts[0]);
+        await cluster.WaitUntilReadyAsync([cluster.Hosts[0]]);
     }
 
     private async Task FinishUpgradeAsync()
     {
-        foreach (var node in cluster.Nodes.Where(static node => node.Programs != Present))
+        foreach (var node in cluster.Hosts.Where(static node => node.Program != ApplicationCluster.Present))
         {
-            await cluster.WaitUntilReadyAsync(cluster.Nodes);
+            await cluster.WaitUntilReadyAsync(cluster.Hosts);
             await UpgradeAsync(node);
         }
     }

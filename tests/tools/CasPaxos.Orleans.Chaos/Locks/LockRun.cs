@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Text;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
@@ -6,7 +7,7 @@ using CasPaxos.Testing;
 namespace CasPaxos.Orleans.Chaos;
 
 /// <summary>Processes hand a lock over, while holders, waiters and silos are killed and paused (rule 26).</summary>
-internal sealed class LockRun(SiloProcessCluster cluster, IRegisterClient registers, Random random) : IAsyncDisposable
+internal sealed class LockRun(SiloProcessCluster cluster, IRegisterClient registers, Random random)
 {
     private const int Workers = 3;
 
@@ -18,29 +19,27 @@ internal sealed class LockRun(SiloProcessCluster cluster, IRegisterClient regist
 
     private int HandOvers => _tokens.Distinct().Count() - 1;
 
-    /// <returns>True if the tokens in the log never fall, and the sleeper was refused.</returns>
-    public static async Task<bool> RunAsync(int handOvers, int seed)
+    public static Command CreateCommand()
     {
-        Console.WriteLine($"Seed {seed}.");
-        await using var cluster = await SiloProcessCluster.StartNodesAsync();
-        await using var clients = await SiloClients.OfAllAsync(cluster, 1);
-        await using var run = new LockRun(cluster, clients.Registers[0], new Random(seed));
-        return await run.RunAsync(handOvers);
-    }
-
-    public async ValueTask DisposeAsync()
-    {
-        foreach (var worker in _workers)
+        var command = new CampaignCommand(
+            "locks",
+            "Lets processes hand a lock over while they are killed and paused, and silos are killed. No write with a " +
+            "smaller token may follow one with a greater token.");
+        var handOvers = command.Number("--hand-overs", "How often the lock changes its holder.", 10_000, 1, 50_000);
+        var seed = command.Seed();
+        return command.Runs(async () =>
         {
-            await worker.DisposeAsync();
-            File.Delete(worker.Log);
-        }
+            await using var cluster = await SiloProcessCluster.StartNodesAsync();
+            await using var clients = await SiloClients.OfAllAsync(cluster, 1);
+            return await new LockRun(cluster, clients.Registers[0], new Random(seed())).RunAsync(handOvers());
+        });
     }
 
+    /// <returns>True if the tokens in the log never fall, and the sleeper was refused.</returns>
     private async Task<bool> RunAsync(int handOvers)
     {
         _workers.AddRange(Enumerable.Range(0, Workers).Select(i => $"{i}").Append(LockWorker.Sleeper)
-            .Select(owner => NewWorker(owner, Path.GetTempFileName())));
+            .Select(owner => cluster.Scope.AddClient(NewWorker(owner, cluster.Scope.PathOf($"worker-{owner}.log")))));
         var sleeper = _workers[^1];
         await StopAsHolderAsync(sleeper);
         var pause = WakeAsync(sleeper);

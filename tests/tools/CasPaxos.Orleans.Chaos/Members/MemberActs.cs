@@ -39,7 +39,7 @@ internal sealed class MemberActs(
     private int _harms = seed & 0xFFFF;
 
     /// <summary>The oldest member that the command line can reach.</summary>
-    private MemberStore Oldest => cluster.Members.First(member => member.Seed is not null);
+    private TestReplica Oldest => cluster.Members.First(member => member.Seed is not null);
 
     public Task RunAsync(Act act) => act switch
     {
@@ -68,12 +68,12 @@ internal sealed class MemberActs(
     private async Task GrowAndShrinkAsync()
     {
         // Only the stores that will leave get the cold values.
-        var stays = cluster.Members.Find(member => member is StorageStore) ?? cluster.Members[^1];
-        await stays.HurtAsync(Harm.Killed);
+        var stays = cluster.Members.Find(member => member is StorageReplica) ?? cluster.Members[^1];
+        await stays.HurtAsync(ReplicaHarm.Killed);
         await load.WriteColdAsync();
-        await stays.HealAsync(Harm.Killed);
+        await stays.HealAsync(ReplicaHarm.Killed);
         await stays.WaitUntilReadyAsync();
-        report("cold registers written without one store", stays is NodeStore);
+        report("cold registers written without one store", stays is NodeReplica);
         foreach (var later in cluster.Members.Except([stays]).ToList())
         {
             await ChangeAsync(leaves: null, await cluster.NewStoreAsync(later), victim: later);
@@ -90,15 +90,15 @@ internal sealed class MemberActs(
     private async Task WipeAsync()
     {
         // With a slot in grain storage, both others are needed to list the registers.
-        var lost = cluster.Members.Find(member => member is StorageStore) ?? Oldest;
+        var lost = cluster.Members.Find(member => member is StorageReplica) ?? Oldest;
         var epoch = await admin.ReadEpochAsync();
-        await lost.HurtAsync(Harm.Killed);
+        await lost.HurtAsync(ReplicaHarm.Killed);
         await Task.Delay(TimeSpan.FromSeconds(10)); // Orleans declares a silo dead in this time.
         await lost.WipeAsync();
         await load.ReadSomeColdAsync(admin.Changes);
         Expect.That(await admin.ReadEpochAsync() == epoch, "the members have changed without an operator");
-        report($"{Name(lost)} lost, and started empty", lost is NodeStore);
-        await ChangeAsync(lost, lost is StorageStore ? await cluster.NewStoreAsync(lost) : lost);
+        report($"{Name(lost)} lost, and started empty", lost is NodeReplica);
+        await ChangeAsync(lost, lost is StorageReplica ? await cluster.NewStoreAsync(lost) : lost);
     }
 
     private async Task DisturbCommandsAsync()
@@ -108,7 +108,7 @@ internal sealed class MemberActs(
         for (; await admin.ReadEpochAsync() < epoch + 2; kills++)
         {
             Expect.That(kills < 60, "the repeated command does not end the change");
-            var command = cluster.StartCommand(line, joins);
+            var command = cluster.StartChange(line, joins);
 
             // The first commands die while they ask the silos. The others die ever later in the change itself.
             var step = kills < 2 ? "Asking" : "Change ";
@@ -118,16 +118,16 @@ internal sealed class MemberActs(
             await command.KillAsync();
         }
 
-        await ExpectExitAsync(cluster.StartCommand(line, joins), 0);
+        await ExpectExitAsync(cluster.StartChange(line, joins), 0);
         await EndAsync(leaves, joins, $"by a command that was killed {kills} times");
         await leaves.StopAsync();
 
         // Two operators replace one slot by different stores. A third one takes the change of the winner back.
-        MemberStore[] rivals = [await cluster.NewStoreAsync(Oldest), await cluster.NewStoreAsync(Oldest)];
+        TestReplica[] rivals = [await cluster.NewStoreAsync(Oldest), await cluster.NewStoreAsync(Oldest)];
         var lines = await Task.WhenAll(rivals.Select(rival => admin.CommandForAsync(Oldest, rival, rate: 20)));
-        var commands = lines.Zip(rivals, cluster.StartCommand).ToList();
+        var commands = lines.Zip(rivals, cluster.StartChange).ToList();
         await Task.WhenAny(commands.Select(command => command.WaitForExitAsync()));
-        await ExpectExitAsync(cluster.StartCommand("abort", rivals[0]), 0);
+        await ExpectExitAsync(cluster.StartChange("abort", rivals[0]), 0);
         await Task.WhenAll(commands.Select(command => ExpectExitAsync(command, 2)));
         await EndAsync(leaves: null, joins: null, "two commands raced, and the change was taken back");
         await Task.WhenAll(rivals.Select(rival => rival.StopAsync()));
@@ -137,14 +137,14 @@ internal sealed class MemberActs(
     {
         // In an Orleans cluster of its own, nobody declares the sleeper dead. So it must recover by itself.
         const string Alone = "sleeper";
-        List<MemberStore> old = [.. cluster.Members];
+        List<TestReplica> old = [.. cluster.Members];
         var sleeper = await cluster.StartSiloAsync(old, ("Silo:ClusterId", Alone));
         var victims = await load.NewVictimsAsync(sleeper, Alone);
         using var stop = new CancellationTokenSource();
         var running = victims.RunAsync(stop.Token);
         await Eventually.HoldsAsync(() => Task.FromResult(victims.Meter.Figures.Succeeded > 100));
         sleeper.Pause();
-        MemberStore[] left = [.. old.Where(store => store.Seed is not null).Take(2)];
+        TestReplica[] left = [.. old.Where(store => store.Seed is not null).Take(2)];
         foreach (var leaves in left)
         {
             await ChangeAsync(leaves, await cluster.NewStoreAsync(leaves));
@@ -172,7 +172,7 @@ internal sealed class MemberActs(
     }
 
     /// <summary>Makes a change. The victim is down from some moment of it until its end, if it can end so.</summary>
-    private async Task ChangeAsync(MemberStore? leaves, MemberStore? joins, MemberStore? victim = null)
+    private async Task ChangeAsync(TestReplica? leaves, TestReplica? joins, TestReplica? victim = null)
     {
         await admin.BeginAsync(leaves, joins);
         if (victim is null)
@@ -181,19 +181,19 @@ internal sealed class MemberActs(
             return;
         }
 
-        var harm = (Harm)(_harms++ % 3);
+        var harm = (ReplicaHarm)(_harms++ % 3);
         await Task.Delay(_random.Next(1000));
         await victim.HurtAsync(harm);
-        var listing = cluster.Members.Count(member => member != victim && member is not StorageStore);
+        var listing = cluster.Members.Count(member => member != victim && member is not StorageReplica);
         await (2 * listing >= cluster.Members.Count ? admin.WaitForEndAsync() : Task.Delay(TimeSpan.FromSeconds(5)));
         await victim.HealAsync(harm);
         await victim.WaitUntilReadyAsync();
         await admin.PostAsync("cluster/change/resume", new { });
         var role = victim == leaves ? "leaves" : victim == joins ? "joins" : "stays";
-        await EndAsync(leaves, joins, $"{harm}: a {Name(victim)} that {role}", victim is NodeStore);
+        await EndAsync(leaves, joins, $"{harm}: a {Name(victim)} that {role}", victim is NodeReplica);
     }
 
-    private async Task EndAsync(MemberStore? leaves, MemberStore? joins, string how, bool siloHasFailed = false)
+    private async Task EndAsync(TestReplica? leaves, TestReplica? joins, string how, bool siloHasFailed = false)
     {
         await admin.EndAsync(leaves, joins);
         await Task.WhenAll(cluster.Members.Select(member => member.WaitUntilReadyAsync()));
@@ -207,11 +207,11 @@ internal sealed class MemberActs(
         Expect.That(exitCode == expected, $"exit code {exitCode}, not {expected}: {command.ReadLog()}");
     }
 
-    private static string Name(MemberStore? store) => store switch
+    private static string Name(TestReplica? store) => store switch
     {
         null => "none",
-        NodeStore => "node",
-        DatabaseStore database => $"{database.Product} database",
+        NodeReplica => "node",
+        DatabaseReplica database => $"{database.Product} database",
         _ => "grain storage",
     };
 }

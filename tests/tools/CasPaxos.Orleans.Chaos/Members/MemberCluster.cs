@@ -1,4 +1,3 @@
-using System.Net;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 
@@ -8,9 +7,8 @@ namespace CasPaxos.Orleans.Chaos;
 /// An Orleans cluster whose membership, grain states, reminders and directory are in its own registers. Its stores and
 /// silos come and go. The settings of a silo name the members at its first start, and are never corrected.
 /// </summary>
-/// <param name="kind">The kinds of the stores.</param>
-/// <param name="network">Gives each silo an address of its own; null to use the loopback address.</param>
-internal sealed class MemberCluster(StoreKind kind, SiloNetwork? network) : IAsyncDisposable
+internal sealed class MemberCluster(ReplicaKind kind, SiloNetwork? network) : SiloProcessCluster(
+    new() { Store = kind, Network = network, HasProxies = true, Program = MixedSilo.Program, Settings = Common })
 {
     /// <summary>The most silos that a run starts.</summary>
     public const int SilosMax = 32;
@@ -18,87 +16,75 @@ internal sealed class MemberCluster(StoreKind kind, SiloNetwork? network) : IAsy
     /// <summary>The token of clients and operators.</summary>
     public const string Token = "a-token-of-clients-that-are-only-tests";
 
-    private readonly Stack<IAsyncDisposable> _owned = new();
-    private readonly List<StorageStore> _storages = [];
-    private readonly List<DatabaseStore> _databases = [];
+    private static readonly Dictionary<string, string> Common = CampaignDefaults.Drop(
+        new()
+        {
+            ["Logging:Console:FormatterName"] = "simple",
+            ["Logging:Console:FormatterOptions:TimestampFormat"] = "HH:mm:ss.fff ",
+            ["Silo:ProbeTimeout"] = "00:00:02",
+            ["CasPaxos:Cluster:GrainDirectory"] = "Registers",
+            ["CasPaxos:Access:0:Name"] = "campaign",
+            ["CasPaxos:Access:0:Token"] = Token,
+            ["CasPaxos:Access:0:Rights"] = "Write, Admin",
+        },
+        "Silo:ProbeTimeout", "CasPaxos:Cluster:GrainDirectory");
+
+    private readonly List<TestReplica> _storages = [];
+    private readonly List<DatabaseReplica> _databases = [];
     private int _storagesUsed;
-    private int _places;
-
-    /// <summary>The logs, and the files of the nodes.</summary>
-    public DirectoryInfo Folder { get; } = Directory.CreateTempSubdirectory("caspaxos-members-");
-
-    /// <summary>The current members, the oldest first.</summary>
-    public List<MemberStore> Members { get; } = [];
 
     /// <summary>Two silos without a slot. They host the grains of the application, and serve its clients.</summary>
     public IReadOnlyList<SiloProcess> Front { get; private set; } = [];
 
-    private bool HasOnlyDatabases => kind is StoreKind.Postgres or StoreKind.AdoNet;
-
-    private IPAddress Host => network?.Host ?? IPAddress.Loopback;
+    private bool HasOnlyDatabases => Options.Store is ReplicaKind.Postgres or ReplicaKind.AdoNet;
 
     /// <summary>Starts three stores and the silos. Three inits race, and exactly one must succeed (T-M5).</summary>
     /// <param name="spareStorages">How many grain storages will join. Silos must know them from their start.</param>
-    public async Task StartAsync(int spareStorages)
+    public async Task CreateAsync(int spareStorages)
     {
-        while (kind == StoreKind.Mixed && _storages.Count <= spareStorages)
+        while (Options.Store == ReplicaKind.Mixed && _storages.Count <= spareStorages)
         {
-            var server = Own(await MariaDbServer.StartAsync());
-            await server.CreateStorageAsync(StorageStore.Database);
-            _storages.Add(new StorageStore(server, Own(new TcpProxy(server.Port, Host)), Host));
+            _storages.Add(await AddStorageAsync());
         }
 
-        Members.Add(HasOnlyDatabases ? await NewDatabaseAsync() : NewNode());
-        Members.Add(kind == StoreKind.Embedded ? NewNode() : await NewDatabaseAsync());
-        Members.Add(kind == StoreKind.Embedded ? NewNode() : await NewStoreAsync(_storages.FirstOrDefault()));
-        await Task.WhenAll(Members.OfType<NodeStore>().Select(StartAsync));
-        var exitCodes = await Task.WhenAll(Enumerable.Range(0, 3).Select(
-            _ => Run(SettingsOf(Members), "init", typeof(MixedSilo).Assembly.Location).WaitForExitAsync()));
+        var hasOnlyNodes = Options.Store == ReplicaKind.Embedded;
+        Members.Add(HasOnlyDatabases ? await NewDatabaseAsync() : AddNode());
+        Members.Add(hasOnlyNodes ? AddNode() : await NewDatabaseAsync());
+        Members.Add(hasOnlyNodes ? AddNode() : await NewStoreAsync(_storages.FirstOrDefault()));
+        await Task.WhenAll(Members.OfType<NodeReplica>().Select(JoinAsync));
+        var exitCodes = await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => StartInit().WaitForExitAsync()));
         Expect.That(exitCodes.Count(code => code == 0) == 1, $"three inits ended with {string.Join(", ", exitCodes)}");
         await StartFrontAsync();
     }
 
     /// <summary>Starts an empty store. In a mix, nodes and databases take each other's places.</summary>
-    public async Task<MemberStore> NewStoreAsync(MemberStore? replaced = null) =>
-        replaced is StorageStore ? _storages[_storagesUsed++]
-        : HasOnlyDatabases || (kind == StoreKind.Mixed && replaced is NodeStore) ? await NewDatabaseAsync()
-        : await StartAsync(NewNode());
+    public async Task<TestReplica> NewStoreAsync(TestReplica? replaced = null) =>
+        replaced is StorageReplica ? _storages[_storagesUsed++]
+        : HasOnlyDatabases || (Options.Store == ReplicaKind.Mixed && replaced is NodeReplica) ? await NewDatabaseAsync()
+        : await JoinAsync(AddNode());
 
     /// <summary>Starts a silo without a slot, and waits until it is ready.</summary>
-    public async Task<SiloProcess> StartSiloAsync(IEnumerable<MemberStore> seeds, params (string, string)[] settings)
+    public async Task<SiloProcess> StartSiloAsync(IEnumerable<TestReplica> seeds, params (string, string)[] settings)
     {
-        var silo = StartSilo(_places++, seeds, settings);
-        await silo.WaitUntilReadyAsync();
+        var silo = AddSilo();
+        Introduce(silo, SeedsFor(seeds), namesSlots: true);
+        silo.Set(settings.ToDictionary());
+        await silo.RestartAsync();
         return silo;
     }
 
     /// <summary>Kills all silos and stores, and starts the current members and new silos.</summary>
     public async Task RestartAsync()
     {
-        await Task.WhenAll(_owned.OfType<SiloProcess>().Select(silo => silo.KillAsync()));
-        await Task.WhenAll(Members.Select(member => member.HurtAsync(Harm.Killed)));
-        await Task.WhenAll(Members.Select(member => member.HealAsync(Harm.Killed)));
+        await Task.WhenAll(Silos.Select(silo => silo.KillAsync()));
+        await Task.WhenAll(Members.Select(member => member.HurtAsync(ReplicaHarm.Killed)));
+        await Task.WhenAll(Members.Select(member => member.HealAsync(ReplicaHarm.Killed)));
         await StartFrontAsync();
     }
 
-    /// <summary>Starts <c>caspaxos cluster</c> with these arguments.</summary>
-    public SiloProcess StartCommand(string arguments, MemberStore? also = null) => Run(
-        new()
-        {
-            ["CASPAXOS_SECRET"] = TestNodes.ClusterSecret,
-            ["CASPAXOS_TIMEOUT"] = "30", // Long, because the machine may be busy.
-            ["CASPAXOS_DIRECT"] = string.Join('|', Members.Append(also).Select(store => store?.Seed).OfType<string>()),
-        },
-        $"cluster {arguments} --allow-shared-server",
-        Path.Combine(AppContext.BaseDirectory, "caspaxos-cli.dll"));
-
-    public async ValueTask DisposeAsync()
-    {
-        while (_owned.TryPop(out var part))
-        {
-            await part.DisposeAsync();
-        }
-    }
+    /// <summary>Starts <c>caspaxos cluster</c> on the members and a further store.</summary>
+    public SiloProcess StartChange(string arguments, TestReplica also) =>
+        StartCommand($"cluster {arguments}", Members.Append(also).Select(static store => store.Seed));
 
     private async Task StartFrontAsync()
     {
@@ -107,98 +93,26 @@ internal sealed class MemberCluster(StoreKind kind, SiloNetwork? network) : IAsy
         await Task.WhenAll(Members.Select(member => member.WaitUntilReadyAsync()));
     }
 
-    private T Own<T>(T part)
-        where T : IAsyncDisposable
+    /// <summary>Each round of three begins with the next product, so that they take each other's places.</summary>
+    private async Task<TestReplica> NewDatabaseAsync()
     {
-        _owned.Push(part);
-        return part;
-    }
-
-    private async Task<MemberStore> NewDatabaseAsync()
-    {
-        // Each round of three begins with the next product, so that the products take each other's places.
-        var (products, number) = (ReplicaServer.InstalledProducts, _databases.Count);
-        var server = Own(await ReplicaServer.StartAsync(
-            kind == StoreKind.AdoNet ? products[(number + (number / 3)) % 3] : DatabaseProduct.Postgres));
-        _databases.Add(new DatabaseStore(server, Own(new TcpProxy(server.Port, Host)), Host));
+        _databases.Add(await AddDatabaseAsync((_databases.Count + (_databases.Count / 3)) % 3));
         return _databases[^1];
     }
 
-    private NodeStore NewNode()
+    private async Task<TestReplica> JoinAsync(NodeReplica node)
     {
-        var place = _places++;
-        var node = new Uri($"http://{network?.AddressOf(place) ?? Host}:{FreePorts.Next()}");
-        return new NodeStore(node, Path.Combine(Folder.FullName, $"node-{place}"), network, place);
-    }
-
-    private async Task<MemberStore> StartAsync(NodeStore node)
-    {
-        node.Silo = StartSilo(
-            node.Place,
-            Members.Union([node]),
-            [("CasPaxos:Cluster:Node", node.Address), ("CasPaxos:Cluster:DataDirectory", node.DataDirectory)]);
-        await node.WaitUntilListeningAsync();
+        Introduce(node.Silo, SeedsFor(Members.Union([node])), namesSlots: true);
+        await node.StartAsync();
         return node;
     }
 
-    /// <summary>Adds the grain storages that will join, and databases whose logins open later ones.</summary>
-    private List<MemberStore> SeedsFor(IEnumerable<MemberStore> seeds) =>
+    /// <summary>Adds the grain storages that will join, and for each driver a login that opens later ones.</summary>
+    private List<TestReplica> SeedsFor(IEnumerable<TestReplica> seeds) =>
     [
-        .. seeds.Union(_storages.Skip(_storagesUsed - 1))
-            .Concat(Enumerable.Reverse(_databases).ExceptBy(
-                seeds.OfType<DatabaseStore>().Select(seed => seed.IsPostgres), database => database.IsPostgres)),
+        .. seeds.Union(_storages.Skip(_storagesUsed - 1)),
+        .. Enumerable.Reverse(_databases).ExceptBy(seeds.OfType<DatabaseReplica>().Select(IsPostgres), IsPostgres),
     ];
 
-    private SiloProcess StartSilo(int place, IEnumerable<MemberStore> seeds, (string Name, string Value)[] own)
-    {
-        var settings = SiloProcessCluster.CommonSettings(place);
-        foreach (var (name, value) in SettingsOf(SeedsFor(seeds)).Concat(network?.SettingsOf(place) ?? [])
-            .Concat(own.ToDictionary()))
-        {
-            settings[name] = value;
-        }
-
-        return Own(SiloProcess.Start(
-            settings,
-            Path.Combine(Folder.FullName, $"silo-{place}.log"),
-            launcher: network?.LauncherOf(place),
-            program: typeof(MixedSilo).Assembly.Location));
-    }
-
-    private SiloProcess Run(Dictionary<string, string> settings, string command, string program) =>
-        Own(SiloProcess.Start(
-            settings, Path.Combine(Folder.FullName, $"command-{_owned.Count}.log"), command, [], program));
-
-    private static Dictionary<string, string> SettingsOf(List<MemberStore> seeds) => CampaignDefaults.Drop(
-        new(TestNodes.SettingsOf([], node: null, directory: "")
-            .Concat(seeds.SelectMany((seed, index) => seed.SettingsAt($"CasPaxos:Slots:{index}")).ToDictionary())
-            .Concat(seeds.Select(seed => seed.Seed).OfType<string>()
-                .Select((seed, index) => KeyValuePair.Create($"CasPaxos:Cluster:Nodes:{index}", seed))))
-        {
-            // Many short-lived silos share the cores. They must not spend them on waiting and on compiling twice.
-            ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0",
-            ["DOTNET_TieredPGO"] = "0",
-            ["DOTNET_TC_CallCountThreshold"] = "1000",
-            ["Logging:Console:FormatterName"] = "simple",
-            ["Logging:Console:FormatterOptions:TimestampFormat"] = "HH:mm:ss.fff ",
-            ["Silo:ServiceId"] = SiloProcessCluster.ClusterId,
-            ["Silo:ProbeTimeout"] = "00:00:02",
-            ["CasPaxos:Cluster:GrainDirectory"] = "Registers",
-            ["CasPaxos:Access:0:Name"] = "campaign",
-            ["CasPaxos:Access:0:Token"] = Token,
-            ["CasPaxos:Access:0:Rights"] = "Write, Admin",
-        },
-        "Silo:ProbeTimeout", "CasPaxos:Cluster:GrainDirectory");
-}
-
-/// <summary>Ends a run that has found a problem.</summary>
-internal static class Expect
-{
-    public static void That(bool holds, string otherwise)
-    {
-        if (!holds)
-        {
-            throw new InvalidOperationException(otherwise);
-        }
-    }
+    private static bool IsPostgres(DatabaseReplica database) => database.Product == DatabaseProduct.Postgres;
 }

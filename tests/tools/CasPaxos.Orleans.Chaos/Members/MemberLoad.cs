@@ -1,6 +1,5 @@
 using System.Text;
 using CasPaxos.Changes;
-using CasPaxos.Checker;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
@@ -42,9 +41,8 @@ internal sealed class MemberLoad(int seed) : IAsyncDisposable
     /// <summary>About how many registers there are.</summary>
     public int Registers => Cold + (int)(_fresh.Meter.Figures.Succeeded / 2);
 
-    /// <summary>All operations on registers. Complete after the load has stopped.</summary>
-    public IReadOnlyList<HistoryOperation> History =>
-        [.. _histories.SelectMany(meter => meter.History).OrderBy(operation => operation.Start)];
+    /// <summary>They have all operations on registers, after the load has stopped.</summary>
+    public IReadOnlyList<LoadMeter> Histories => _histories;
 
     public async Task StartAsync(IReadOnlyList<SiloProcess> silos)
     {
@@ -74,19 +72,10 @@ internal sealed class MemberLoad(int seed) : IAsyncDisposable
     }
 
     /// <summary>Returns the longest gap and the failures of the registers since the last call.</summary>
-    public GapsTaken Take()
-    {
-        List<string> failures = [.. _meters.Append(_cold).SelectMany(meter => meter.TakeFailures())];
-        return _meters.Aggregate(
-            new GapsTaken(TimeSpan.Zero, failures.Count, failures), (sum, meter) => sum.With(meter.TakeGaps()));
-    }
+    public GapsTaken Take() => GapsTaken.Of(_meters).With(GapsTaken.Of(_cold).OnlyFailures);
 
     /// <summary>The same for the calls of grains.</summary>
-    public GapsTaken TakeGrainCalls()
-    {
-        var failures = _grainCalls.TakeFailures();
-        return new GapsTaken(TimeSpan.Zero, failures.Count, failures).With(_grainCalls.TakeGaps());
-    }
+    public GapsTaken TakeGrainCalls() => GapsTaken.Of(_grainCalls);
 
     public Task WriteColdAsync() =>
         ForColdAsync(0, step: 1, () => new Change.Put(Encoding.UTF8.GetBytes($"{Guid.NewGuid():n}")));

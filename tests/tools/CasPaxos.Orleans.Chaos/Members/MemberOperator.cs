@@ -30,7 +30,7 @@ internal sealed class MemberOperator(MemberCluster cluster, MemberLoad load) : I
     public async Task<long> ReadEpochAsync() => (long)(await ReadAsync())["epoch"]!;
 
     /// <summary>Begins a change at a silo, and checks that a second one is refused meanwhile (T-M2).</summary>
-    public async Task BeginAsync(MemberStore? leaves, MemberStore? joins, SiloProcess? at = null)
+    public async Task BeginAsync(TestReplica? leaves, TestReplica? joins, SiloProcess? at = null)
     {
         // A member that has just returned may not answer yet.
         var change = new { remove = await FindSlotAsync(leaves), add = joins?.Address, rate = Rate };
@@ -48,7 +48,7 @@ internal sealed class MemberOperator(MemberCluster cluster, MemberLoad load) : I
     }
 
     /// <summary>Returns the arguments of the command that replaces a store.</summary>
-    public async Task<string> CommandForAsync(MemberStore leaves, MemberStore joins, int? rate = null)
+    public async Task<string> CommandForAsync(TestReplica leaves, TestReplica joins, int? rate = null)
     {
         _operationsBefore = load.Succeeded;
 
@@ -70,7 +70,7 @@ internal sealed class MemberOperator(MemberCluster cluster, MemberLoad load) : I
     }
 
     /// <summary>Waits until the change has ended, and checks the members.</summary>
-    public async Task EndAsync(MemberStore? left, MemberStore? joined)
+    public async Task EndAsync(TestReplica? left, TestReplica? joined)
     {
         var after = await WaitForEndAsync();
         cluster.Members.Remove(left!);
@@ -91,7 +91,7 @@ internal sealed class MemberOperator(MemberCluster cluster, MemberLoad load) : I
 
     public void Dispose() => _http.Dispose();
 
-    private async Task<int?> FindSlotAsync(MemberStore? store) => store is null ? null
+    private async Task<int?> FindSlotAsync(TestReplica? store) => store is null ? null
         : (int)(await ReadAsync())["members"]!.AsArray()
             .Single(one => (string)one!["address"]! == store.Address)!["slot"]!;
 }

@@ -1,15 +1,14 @@
 using System.Collections.Concurrent;
 using System.Net;
 using CasPaxos.Checker;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using CasPaxos.Testing.Load;
 
 namespace CasPaxos.Orleans.Chaos;
 
 /// <summary>The users of the application that moves in, and the history of what they were told.</summary>
-/// <param name="ports">Returns the HTTP ports of the silos that a load balancer would use now.</param>
-/// <param name="seed">The seed of the operations.</param>
-internal sealed class MoveLoad(Func<int[]> ports, int seed) : IDisposable
+internal sealed class MoveLoad(SiloProcessCluster cluster, int seed)
 {
     /// <summary>The first grains are busy, the next are created during the run, and the others sleep.</summary>
     public const int Grains = 160;
@@ -19,7 +18,6 @@ internal sealed class MoveLoad(Func<int[]> ports, int seed) : IDisposable
     private const int Workers = 4;
     private const int Reminded = 12;
 
-    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
     private readonly ConcurrentQueue<HistoryOperation> _history = new();
     private readonly SortedSet<string>[] _reminders =
         [.. Enumerable.Range(0, Reminded).Select(_ => new SortedSet<string>())];
@@ -34,13 +32,9 @@ internal sealed class MoveLoad(Func<int[]> ports, int seed) : IDisposable
         .CountBy(static one => one.Outcome is HistoryOutcome.Unavailable ? "refused" : one.Outcome.GetType().Name)
         .Select(static one => $"{one.Value:N0} {one.Key.ToLowerInvariant()}"));
 
-    public static string KeyOf(int grain) => $"grain-{grain}";
+    private SiloProcess[] Open => [.. cluster.Silos.Where(static silo => silo.TakesCalls)];
 
-    public void Dispose()
-    {
-        _isStopped = true;
-        _http.Dispose();
-    }
+    public static string KeyOf(int grain) => $"grain-{grain}";
 
     /// <summary>Stores the states that the application has before the move, and clears some. Then starts.</summary>
     public async Task StartAsync()
@@ -100,24 +94,7 @@ internal sealed class MoveLoad(Func<int[]> ports, int seed) : IDisposable
 
     /// <summary>Sends a request until a silo has carried it out.</summary>
     public async Task<string> AskSurelyAsync(string path) => (await Eventually.ReachedAsync(
-        () => AskAsync(ports()[0], path), static answer => answer.Status == HttpStatusCode.OK)).Text;
-
-    /// <returns>The status is null if no silo got the request, and a timeout if the answer was lost.</returns>
-    public async Task<(HttpStatusCode? Status, string Text)> AskAsync(int port, string path)
-    {
-        try
-        {
-            // The handler repeats a request without a body if its connection breaks. It would then look unsent.
-            using var body = new StringContent("once");
-            using var answer = await _http.PostAsync(new Uri($"http://127.0.0.1:{port}/{path}"), body);
-            return (answer.StatusCode, await answer.Content.ReadAsStringAsync());
-        }
-        catch (Exception failure) when (failure is HttpRequestException or OperationCanceledException)
-        {
-            var wasNotSent = failure is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError };
-            return (wasNotSent ? null : HttpStatusCode.RequestTimeout, failure.Message);
-        }
-    }
+        () => Open[0].AskAsync(path), static answer => answer.Status == HttpStatusCode.OK)).Text;
 
     private async Task WorkAsync(int worker)
     {
@@ -125,7 +102,7 @@ internal sealed class MoveLoad(Func<int[]> ports, int seed) : IDisposable
         while (!_isStopped)
         {
             // Only states with a row have twins, since ADO.NET's storage lets two first writes both succeed (T-O2).
-            var (grain, open) = (random.Next(Busy + New), ports());
+            var (grain, open) = (random.Next(Busy + New), Open);
             var way = grain < Busy / 2 && random.Next(2) == 0 ? "twin" : "grain";
             var verb = random.Next(10) switch { 0 => "clear", < 4 => "read", _ => "append" };
             var status = (await ApplyAsync(open[random.Next(open.Length)], way, grain, verb)).Status;
@@ -150,12 +127,12 @@ internal sealed class MoveLoad(Func<int[]> ports, int seed) : IDisposable
     }
 
     private async Task<string> ApplySurelyAsync(int grain, string verb) => (await Eventually.ReachedAsync(
-        () => ApplyAsync(ports()[0], "grain", grain, verb), static answer => answer.Status == HttpStatusCode.OK)).Text;
+        () => ApplyAsync(Open[0], "grain", grain, verb), static answer => answer.Status == HttpStatusCode.OK)).Text;
 
-    private async Task<(HttpStatusCode? Status, string Text)> ApplyAsync(int port, string way, int grain, string verb)
+    private async Task<Reply> ApplyAsync(SiloProcess silo, string way, int grain, string verb)
     {
         var (text, start) = ($"{Interlocked.Increment(ref _texts)},", LoadMeter.Now());
-        var (status, answer) = await AskAsync(port, $"{way}/{KeyOf(grain)}/{verb}/{text}");
+        var (status, answer) = await silo.AskAsync($"{way}/{KeyOf(grain)}/{verb}/{text}");
         var isApplied = status == HttpStatusCode.OK;
         HistoryAction action = verb == "append" ? new HistoryAction.Append(text)
             : verb == "clear" && (!isApplied || answer == Diary.Cleared) ? new HistoryAction.Delete()
@@ -166,7 +143,7 @@ internal sealed class MoveLoad(Func<int[]> ports, int seed) : IDisposable
         HistoryOutcome outcome = isApplied ? new HistoryOutcome.Applied(null, current)
             : status is null or HttpStatusCode.Conflict ? HistoryOutcome.Unavailable.Instance
             : HistoryOutcome.Unknown.Instance;
-        _history.Enqueue(new HistoryOperation($"{way} {port}", KeyOf(grain), action, outcome, start, LoadMeter.Now()));
-        return (status, answer);
+        _history.Enqueue(new($"{way} {silo.Number}", KeyOf(grain), action, outcome, start, LoadMeter.Now()));
+        return new(status, answer);
     }
 }

@@ -12,10 +12,10 @@ using StackExchange.Redis;
 
 namespace CasPaxos.Orleans.Chaos;
 
-/// <summary>The program of the application that moves in. The setting <c>Release</c> chooses its version.</summary>
+/// <summary>The program of the application that moves in. <see cref="Release"/> chooses its version.</summary>
 internal static class MovingSilo
 {
-    public const string Command = "moving-silo";
+    public const string Release = "Chaos:Release";
 
     /// <summary>The release that knows only the old server. The next ones have the names of the phases.</summary>
     public const string Old = "Old";
@@ -25,15 +25,17 @@ internal static class MovingSilo
 
     private const string Npgsql = "Npgsql";
 
-    public static WebApplication Build(string[] arguments)
+    public static bool IsAskedFor => Environment.GetEnvironmentVariable("Chaos__Release") is not null;
+
+    public static async Task<int> RunAsync()
     {
-        var builder = WebApplication.CreateSlimBuilder(arguments);
+        var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.SetMinimumLevel(LogLevel.Warning).AddSimpleConsole(log => log.TimestampFormat = "HH:mm:ss ");
         builder.UseOrleans(Configure);
         var app = builder.Build();
         var grains = app.Services.GetRequiredService<IGrainFactory>();
         IDiaryGrain Diary(string key) => grains.GetGrain<IDiaryGrain>(key);
-        app.MapPost("/ready", () => "ready");
+        app.MapGet("/health/ready", () => "ready");
         app.MapPost("/grain/{key}/{verb}/{text}", (string key, string verb, string text) =>
             AnswerAsync(() => Diary(key).ApplyAsync(verb, text)));
         app.MapPost("/twin/{key}/{verb}/{text}", (string key, string verb, string text) =>
@@ -51,14 +53,15 @@ internal static class MovingSilo
             .ListAsync<Diary>(new GrainStateQuery(typeof(IDiaryGrain), Chaos.Diary.Name))
             .Select(static one => $"{one.GrainId.Key}={one.State.Text}")
             .ToListAsync()));
-        return app;
+        await app.RunAsync(builder.Configuration["Silo:HttpUrl"]);
+        return 0;
     }
 
     private static void Configure(ISiloBuilder silo)
     {
         var settings = silo.Configuration;
-        var (release, cluster) = (settings["Release"]!, settings.GetSection("CasPaxos:Cluster"));
-        silo.ConfigureEndpoints(IPAddress.Loopback, settings.GetValue<int>("SiloPort"), gatewayPort: 0)
+        var (release, cluster) = (settings[Release]!, settings.GetSection("CasPaxos:Cluster"));
+        silo.ConfigureEndpoints(IPAddress.Loopback, settings.GetValue<int>("Silo:SiloPort"), gatewayPort: 0)
             .Configure<ReminderOptions>(reminders => reminders.MinimumReminderPeriod = DiaryGrain.Period)
             .Configure(Application.Defaults.Or<SiloMessagingOptions>(
                 messaging => messaging.ResponseTimeout = TimeSpan.FromSeconds(10)));

@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using StackExchange.Redis;
 
@@ -11,43 +12,35 @@ internal enum SourceKind
 }
 
 /// <summary>The server with the membership, the states and the reminders of the application.</summary>
-/// <param name="Setting">Tells a silo where the server is.</param>
 /// <param name="DropDataAsync">Removes the states and the reminders, and keeps the membership.</param>
-/// <param name="Process">Stops the server.</param>
-internal sealed record OldServer(string Setting, Func<Task> DropDataAsync, IAsyncDisposable Process)
+internal sealed record OldServer(Func<Task> DropDataAsync, Func<Task> KillAsync)
 {
-    /// <summary>Orleans' packages contain no scripts. The first one creates the table that the others add to.</summary>
-    private static readonly string[] Scripts =
-        ["bench/orleans/reminders.sql", "sql/orleans-storage/postgresql.sql", "sql/orleans/clustering.sql"];
-
-    public static Task<OldServer> StartAsync(SourceKind kind, TemporaryFolder folder) =>
-        kind == SourceKind.AdoNet ? StartPostgresAsync() : StartRedisAsync(folder);
-
-    private static async Task<OldServer> StartPostgresAsync()
+    /// <summary>Starts the server, and tells the silos where it is.</summary>
+    public static async Task<OldServer> StartAsync(SourceKind kind, SiloProcessCluster cluster)
     {
-        var server = await PostgresServer.StartAsync(new PostgresServerOptions { InMemory = true });
-        foreach (var script in Scripts)
+        if (kind == SourceKind.Redis)
         {
-            await server.ExecuteAsync(await File.ReadAllTextAsync(Checkout.PathOf(script)));
+            return await StartRedisAsync(cluster);
         }
 
+        var server = await cluster.AddOrleansDatabaseAsync(new() { InMemory = true });
+        cluster.Set("Postgres", $"{server.ConnectionString()};Maximum Pool Size=6;Timeout=60");
         return new(
-            $"--Postgres={server.ConnectionString()};Maximum Pool Size=6;Timeout=60",
-            () => server.ExecuteAsync("DROP TABLE OrleansStorage, OrleansRemindersTable CASCADE"),
-            server);
+            () => server.ExecuteAsync("DROP TABLE OrleansStorage, OrleansRemindersTable CASCADE"), server.KillAsync);
     }
 
-    private static async Task<OldServer> StartRedisAsync(TemporaryFolder folder)
+    private static async Task<OldServer> StartRedisAsync(SiloProcessCluster cluster)
     {
-        var port = FreePorts.Next();
-        var server = new LoggedProcess(
-            folder.PathOf("redis.log"),
-            ["redis-server", "--bind", "127.0.0.1", "--port", $"{port}", "--save", "", "--dir", folder.PathOf()]);
+        var (scope, port) = (cluster.Scope, cluster.Scope.NextPort());
+        var server = scope.AddServer(new LoggedProcess(
+            scope.PathOf("redis.log"),
+            ["redis-server", "--bind", "127.0.0.1", "--port", $"{port}", "--save", "", "--dir", scope.PathOf()]));
         server.Start();
         await Eventually.HoldsAsync(() => Task.FromResult(server.Id is null
             ? throw new InvalidOperationException($"Redis (apt-get install redis-server) has ended: {server.ReadLog()}")
             : server.ReadLog().Contains("Ready to accept", StringComparison.Ordinal)));
-        return new($"--Redis=127.0.0.1:{port}", DropAsync, server);
+        cluster.Set("Redis", $"127.0.0.1:{port}");
+        return new(DropAsync, server.KillAsync);
 
         async Task DropAsync()
         {

@@ -38,7 +38,7 @@ internal sealed class CoordinationTasks(Site site, ExpectedData data, ClumsyOper
         foreach (var stream in new[] { "a", "b", "c" })
         {
             await Eventually.HoldsAsync(async () =>
-                await site.AskAsync(site.Nodes, Features.Streams, $"publish {stream} {data.NextValue()}") is not null);
+                await Site.AskAsync(site.Nodes, Features.Streams, $"publish {stream} {data.NextValue()}") is not null);
         }
 
         var letters = await Eventually.ReachedAsync(ListLettersAsync, static found => found.Count >= 3);

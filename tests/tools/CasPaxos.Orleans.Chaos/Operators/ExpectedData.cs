@@ -55,7 +55,7 @@ internal sealed class ExpectedData(Site site) : IAsyncDisposable
     public async Task AddAsync(string workload, int id)
     {
         await Eventually.HoldsAsync(
-            async () => await site.AskAsync(site.Nodes, workload, $"add {id} {NextValue()}") is not null);
+            async () => await Site.AskAsync(site.Nodes, workload, $"add {id} {NextValue()}") is not null);
         Grains[(workload, id)] = await ReadAsync(site.Nodes, workload, id);
     }
 
@@ -112,14 +112,14 @@ internal sealed class ExpectedData(Site site) : IAsyncDisposable
 
     private async Task<string> ReadAsync(GrowingNodes cluster, string workload, int id) =>
         (await Eventually.ReachedAsync(
-            () => site.AskAsync(cluster, workload, $"read {id}"), static answer => answer is not null))!;
+            () => Site.AskAsync(cluster, workload, $"read {id}"), static answer => answer is not null))!;
 
     private async Task LoadAsync(int grain)
     {
         while (!_stop.IsCancellationRequested)
         {
             var number = NextValue();
-            if (await site.AskAsync(site.Nodes, Features.States, $"add {grain} {number}") is not null)
+            if (await Site.AskAsync(site.Nodes, Features.States, $"add {grain} {number}") is not null)
             {
                 _acknowledged.Enqueue((grain, number));
             }

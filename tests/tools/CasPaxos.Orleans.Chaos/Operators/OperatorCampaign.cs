@@ -1,4 +1,5 @@
 using System.CommandLine;
+using CasPaxos.Testing;
 
 namespace CasPaxos.Orleans.Chaos.Operators;
 
@@ -30,40 +31,21 @@ internal enum OperatorAct
 /// <summary>Runs an operator's commands on a grown cluster under load, each with a mishap.</summary>
 internal static class OperatorCampaign
 {
-    private static readonly Option<OperatorAct[]> Acts = new("--acts")
+    public static Command CreateCommand()
     {
-        Description = "What the operator does, in this order. Default: all, in an order that the seed chooses.",
-        AllowMultipleArgumentsPerToken = true,
-    };
-
-    private static readonly Option<Mishap[]> Mishaps = new("--mishaps")
-    {
-        Description = "The mishaps from which the seed chooses one for each command.",
-        DefaultValueFactory = _ => Enum.GetValues<Mishap>(),
-        AllowMultipleArgumentsPerToken = true,
-    };
-
-    private static readonly Option<bool> Control = new("--control")
-    {
-        Description = "Forgets a grain at the end without telling the judge, who must report it.",
-    };
-
-    public static Command Create(Option<int> seed)
-    {
-        var command = new Command(
+        var command = new CampaignCommand(
             "operators",
             "Runs commands that change data or members on two teams under load. Each is killed and repeated, run " +
-            "twice at once, misspelt, or pointed at another cluster. The exit status is 1 if one ends neither as " +
-            "intended nor with a remedy that works, or if anything outside its target changes.")
-        {
-            Acts, Mishaps, Control, seed,
-        };
-        command.SetAction(parsed => RunAsync(
-            parsed.GetValue(seed), parsed.GetValue(Acts) ?? [], parsed.GetValue(Mishaps)!, parsed.GetValue(Control)));
-        return command;
+            "twice at once, misspelt, or pointed at another cluster. It must end as intended or with a remedy that " +
+            "works, and nothing outside its target may change.");
+        var acts = command.Option<OperatorAct[]>("--acts", "What happens. Default: all, in the seed's order.");
+        var mishaps = command.Option("--mishaps", "The seed chooses one for each command.", Enum.GetValues<Mishap>());
+        var control = command.Option<bool>("--control", "Forgets a grain at the end. The judge must report it.");
+        var seed = command.Seed();
+        return command.Runs(() => RunAsync(seed(), acts(), mishaps(), control()));
     }
 
-    private static async Task<int> RunAsync(int seed, OperatorAct[] acts, Mishap[] mishaps, bool hasControl)
+    private static async Task<bool> RunAsync(int seed, OperatorAct[] acts, Mishap[] mishaps, bool hasControl)
     {
         if (acts is [])
         {
@@ -105,13 +87,14 @@ internal static class OperatorCampaign
 
             await (hasControl ? ControlAsync(site, data) : Task.CompletedTask);
             Expect.That(complaints is [], string.Join('\n', complaints));
-            Console.WriteLine($"PASSED  {acts.Length} acts, {data.Acknowledged} writes of the load acknowledged.");
-            return 0;
+            Console.WriteLine($"{acts.Length} acts, {data.Acknowledged} writes of the load acknowledged.");
+            return true;
         }
-        catch (Exception failure) when (failure is InvalidOperationException or TimeoutException)
+        catch
         {
-            Console.WriteLine($"FAILED  {failure.Message}\nThe silos' logs: {site.KeepLogs()}\nRepeat: {replay}");
-            return 1;
+            FailureWatch.Report(); // So the silos' logs stay.
+            Console.WriteLine($"This repeats it: {replay}");
+            throw;
         }
     }
 

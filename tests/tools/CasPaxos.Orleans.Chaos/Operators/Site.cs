@@ -14,7 +14,6 @@ internal sealed partial class Site : IAsyncDisposable
     private const int Members = 6;
 
     private readonly TemporaryFolder _folder = new("caspaxos-operators-");
-    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
     private string _otherAtStart = "";
 
     public GrowingNodes Nodes { get; } = NewCluster(Members + 1);
@@ -25,14 +24,10 @@ internal sealed partial class Site : IAsyncDisposable
 
     public static GrowingNodes NewCluster(int nodes) => new(
         nodes,
-        new Dictionary<string, string>
-        {
-            ["Workloads"] = $"{Features.States} {Features.Journals} {Features.Baskets} {Features.Streams}",
-            ["Reporter"] = $"http://127.0.0.1:{FreePorts.Next()}", // A grain that complains fails its call.
-            ["Silo:KeepsTimeouts"] = "true",
-        })
+        ApplicationCluster.SettingsFor(
+            [Features.States, Features.Journals, Features.Baskets, Features.Streams], isHurried: false, network: null))
     {
-        Program = Path.Combine(AppContext.BaseDirectory, "CasPaxos.Orleans.Chaos.Application.dll"),
+        Program = ApplicationCluster.Present,
     };
 
     public async Task StartAsync()
@@ -65,44 +60,20 @@ internal sealed partial class Site : IAsyncDisposable
         .Match(await Eventually.ReachedAsync(() => Nodes.RunAsync("cluster auto"), ReadySpare().IsMatch)).Value;
 
     /// <summary>Calls a grain through a random silo. Returns null if the outcome is unknown.</summary>
-    public async Task<string?> AskAsync(GrowingNodes cluster, string workload, string request)
-    {
-        try
-        {
-            using var content = new StringContent(request);
-            using var answer = await _http.PostAsync(
-                new Uri(cluster.Silos[Random.Shared.Next(cluster.Silos.Count)].HttpUrl!, workload), content);
-            return answer.IsSuccessStatusCode ? await answer.Content.ReadAsStringAsync() : null;
-        }
-        catch (Exception failure) when (failure is HttpRequestException or OperationCanceledException)
-        {
-            return null;
-        }
-    }
-
-    /// <returns>A folder that outlives the run.</returns>
-    public string KeepLogs()
-    {
-        var kept = Directory.CreateTempSubdirectory("caspaxos-operators-logs-").FullName;
-        foreach (var silo in Nodes.Silos)
-        {
-            File.WriteAllText(Path.Combine(kept, Path.GetFileName(silo.Log)), silo.ReadLog());
-        }
-
-        return kept;
-    }
+    public static async Task<string?> AskAsync(GrowingNodes cluster, string workload, string request) =>
+        (await cluster.Silos.Shuffle().First().AskAsync(workload, request)).Answer;
 
     public async ValueTask DisposeAsync()
     {
         await Nodes.DisposeAsync();
         await Other.DisposeAsync();
-        _http.Dispose();
         _folder.Dispose();
     }
 
     /// <summary>Returns its history, and the ETags of the registers that its own silo does not write.</summary>
     private async Task<string> DescribeOtherAsync() => await Other.RunAsync("cluster history") + string.Join(
-        '\n', Regex.Matches(await Other.RunAsync("list"), "(?m)^(kept|fenced|grains/events|caspaxos/logs/audit).*"));
+        '\n',
+        Regex.Matches(await Other.RunAsync("list"), "(?m)^(kept|fenced|grains/caspaxos-test|caspaxos/logs/audit).*"));
 
     [GeneratedRegex("(?<=Cluster )[0-9a-f-]{36}")]
     private static partial Regex IdOfCluster();

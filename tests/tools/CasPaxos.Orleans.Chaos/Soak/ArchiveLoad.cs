@@ -3,24 +3,20 @@ using CasPaxos.Orleans.Chaos.Application;
 namespace CasPaxos.Orleans.Chaos;
 
 /// <summary>Stores many states in a random order, changes random ones, and knows what each must contain.</summary>
-internal sealed class ArchiveLoad(EventCluster cluster, HttpClient http, int stored)
+internal sealed class ArchiveLoad(ApplicationCluster cluster, int stored, int seconds)
 {
-    private readonly Silos _silos = new(cluster, http, Features.Archive);
+    private readonly Silos _silos = new(cluster, Features.Archive, seconds);
+    private readonly Silos _patient = new(cluster, Features.Archive, seconds: 3600);
     private readonly long[] _numbers = new long[stored];
     private readonly int[] _order = [.. Enumerable.Range(0, stored).Shuffle()];
     private long _changes;
 
     public long Changes => Volatile.Read(ref _changes);
 
-    public async Task FillAsync()
-    {
-        using var patient = NewPatientClient();
-        var silos = new Silos(cluster, patient, Features.Archive);
-        await Parallel.ForEachAsync(
-            _order.Shuffle().Chunk(250),
-            new ParallelOptions { MaxDegreeOfParallelism = 6 },
-            async (ids, _) => await silos.InsistAsync($"fill {string.Join(' ', ids)}"));
-    }
+    public Task FillAsync() => Parallel.ForEachAsync(
+        _order.Shuffle().Chunk(250),
+        new ParallelOptions { MaxDegreeOfParallelism = 6 },
+        async (ids, _) => await _patient.InsistAsync($"fill {string.Join(' ', ids)}"));
 
     /// <summary>Each caller wakes and changes one state after the other, with a pause in between.</summary>
     public Task RunAsync(int callers, TimeSpan pause, CancellationToken stop) =>
@@ -54,12 +50,8 @@ internal sealed class ArchiveLoad(EventCluster cluster, HttpClient http, int sto
     /// <summary>Call it after the load. It lists all states.</summary>
     public async Task CheckAsync()
     {
-        using var patient = NewPatientClient();
-        var found = await new Silos(cluster, patient, Features.Archive).InsistAsync("sum");
+        var found = await _patient.InsistAsync("sum");
         var expected = $"{stored} {_numbers.Sum()}";
         Expect.That(found == expected, $"The count and the sum of the dossiers are {found}, not {expected}.");
     }
-
-    private static HttpClient NewPatientClient() =>
-        new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromHours(1) };
 }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing.Disks;
 
 namespace CasPaxos.Orleans.Chaos;
@@ -8,7 +9,7 @@ namespace CasPaxos.Orleans.Chaos;
 /// What a soak test adds on modelled network disks: ten times as many states as are cached, an overload with
 /// commands, a restart and a replacement. No command may fail, and no call unless a silo is stopping or starting.
 /// </summary>
-internal sealed class ColdSoak(EventCluster cluster, HttpClient http, int stored)
+internal sealed class ColdSoak(ApplicationCluster cluster, int stored)
 {
     private const int OverloadCallers = 500, OverloadSlowness = 10;
 
@@ -20,18 +21,19 @@ internal sealed class ColdSoak(EventCluster cluster, HttpClient http, int stored
         "export - --prefix by-hand/", "cluster show", "expiry status",
     ];
 
-    private readonly ArchiveLoad _archive = new(cluster, http, stored);
+    private readonly ArchiveLoad _archive = new(cluster, stored, seconds: 100);
     private readonly ConcurrentQueue<string> _failures = [];
     private volatile bool _isRestarting;
     private bool _hasShownOverload;
     private int _excused;
     private long _cacheBytes;
 
-    /// <summary>Stores the states, and stops all silos. They start again with empty caches.</summary>
+    /// <summary>Starts the silos, stores the states, and holds them down, to start with empty caches.</summary>
     public async Task FillAsync()
     {
+        await cluster.StartAsync();
         await TimeAsync($"To store {stored:N0} states", _archive.FillAsync);
-        await Task.WhenAll(cluster.Nodes.Select(static node => node.HoldDownAsync(isOrderly: true)));
+        await Task.WhenAll(cluster.Hosts.Select(static node => node.HoldDownAsync(isOrderly: true)));
         _cacheBytes = cluster.StoreBytes / 10;
         SetSlowness(1);
         cluster.CallFailed = NoteFailure;
@@ -42,7 +44,7 @@ internal sealed class ColdSoak(EventCluster cluster, HttpClient http, int stored
     {
         var (seconds, operations, megabytes) =
             await CloudDisk.MeasureAsync(cluster.CloudDisks, static () => Task.Delay(TimeSpan.FromSeconds(40)));
-        EventRun.Report(
+        Report.Line(
             $"Without load, a disk has up to {operations / seconds:N0} operations and {megabytes / seconds:N1} MB " +
             "a second.");
     }
@@ -52,12 +54,12 @@ internal sealed class ColdSoak(EventCluster cluster, HttpClient http, int stored
     /// <returns>The number of restarts.</returns>
     public async Task<int> ActAsync(TimeSpan pause)
     {
-        await using var admin = new EventOperator(cluster, new Timeline())
+        var admin = new EventOperator(cluster, new Timeline())
         {
             CommandTime = TimeSpan.FromHours(2),
             KeepsTimeout = true,
         };
-        var (silo, slot) = (cluster.Nodes[^1], await admin.FindSlotAsync(cluster.Nodes[^1]));
+        var (silo, slot) = (cluster.Hosts[^1], await admin.FindSlotAsync(cluster.Hosts[^1]));
         await Task.Delay(pause);
         await OverloadAsync(admin);
         await Task.Delay(pause);
@@ -65,7 +67,7 @@ internal sealed class ColdSoak(EventCluster cluster, HttpClient http, int stored
         await Task.Delay(pause);
         await RestartAsync(silo, losesData: true);
         await TimeAsync("The replacement", () => admin.RunOnceAsync(
-            $"cluster replace --slot {slot} --with {silo.Node.GetLeftPart(UriPartial.Authority)}"));
+            $"cluster replace --slot {slot} --with {cluster.Members[silo.Number].Seed}"));
         await cluster.WaitUntilReadyAsync([silo]);
         silo.TakesCalls = true;
         return 2;
@@ -76,7 +78,7 @@ internal sealed class ColdSoak(EventCluster cluster, HttpClient http, int stored
     {
         await WatchIdleDisksAsync();
         await TimeAsync("To list all states", _archive.CheckAsync);
-        EventRun.Report($"{_archive.Changes:N0} states were changed. Calls that failed in a restart: {_excused}.");
+        Report.Line($"{_archive.Changes:N0} states were changed. Calls that failed in a restart: {_excused}.");
 
         // The health also says whether both kinds of backups have been written.
         var health = await _archive.AskHealthAsync();
@@ -91,7 +93,7 @@ internal sealed class ColdSoak(EventCluster cluster, HttpClient http, int stored
     {
         var clock = Stopwatch.StartNew();
         await runAsync();
-        EventRun.Report($"{work} has taken {clock.Elapsed.TotalSeconds:N0} s.");
+        Report.Line($"{work} has taken {clock.Elapsed.TotalSeconds:N0} s.");
     }
 
     private void SetSlowness(int slowness) => cluster.CloudDisks.ForEach(disk => disk.TurnOn(_cacheBytes, slowness));
@@ -118,7 +120,7 @@ internal sealed class ColdSoak(EventCluster cluster, HttpClient http, int stored
             _archive.RunAsync(OverloadCallers, TimeSpan.Zero, end.Token), WatchHealthAsync(end.Token));
         await Task.Delay(Overload / 2);
         var backup = TimeAsync(
-            "A backup", () => admin.RunOnceAsync($"backup {cluster.Folder}/by-hand.jsonl --one-moment"));
+            "A backup", () => admin.RunOnceAsync($"backup {cluster.Scope.PathOf()}/by-hand.jsonl --one-moment"));
         try
         {
             foreach (var command in ShortCommands)
@@ -133,7 +135,7 @@ internal sealed class ColdSoak(EventCluster cluster, HttpClient http, int stored
         }
 
         SetSlowness(1);
-        EventRun.Report(
+        Report.Line(
             $"Overloaded disks have taken {_archive.Changes - before:N0} changes. So far, {_failures.Count} calls " +
             $"have failed. The health has shown it: {_hasShownOverload}.");
         await backup;
@@ -153,14 +155,14 @@ internal sealed class ColdSoak(EventCluster cluster, HttpClient http, int stored
         }
     }
 
-    private async Task RestartAsync(Machine silo, bool losesData)
+    private async Task RestartAsync(SiloProcess silo, bool losesData)
     {
-        EventRun.Report($"Silo {silo.Place} is stopped, and started again{(losesData ? " without its data" : "")}.");
+        Report.Line($"Silo {silo.Number} is stopped, and started again{(losesData ? " without its data" : "")}.");
         (_isRestarting, silo.TakesCalls) = (true, false);
         await silo.HoldDownAsync(isOrderly: true);
         if (losesData)
         {
-            silo.Wipe(takesNewAddress: true);
+            await cluster.WipeAsync(silo, takesNewAddress: true);
         }
 
         silo.Release();

@@ -5,7 +5,7 @@ using CasPaxos.Orleans.Chaos.Application;
 namespace CasPaxos.Orleans.Chaos;
 
 /// <summary>Makes as much as it removes. Half of the grains are cleared, and the others are left to expire.</summary>
-internal sealed class SoakLoad(EventCluster cluster, HttpClient http, int rate)
+internal sealed class SoakLoad(ApplicationCluster cluster, int rate)
 {
     public static readonly string[] Workloads =
         [Features.Visits, Features.Baskets, Features.Streams, Features.Reminders, Features.Jobs, Features.Gauges];
@@ -13,7 +13,7 @@ internal sealed class SoakLoad(EventCluster cluster, HttpClient http, int rate)
     private const int OpenVisitsOfWriter = 20;
 
     private readonly Dictionary<string, Silos> _silos =
-        Workloads.ToDictionary(static name => name, name => new Silos(cluster, http, name));
+        Workloads.ToDictionary(static name => name, name => new Silos(cluster, name, seconds: 100));
 
     private readonly ConcurrentDictionary<long, string> _awaited = [];
     private readonly ConcurrentQueue<string> _problems = [];

@@ -1,5 +1,6 @@
+using System.CommandLine;
+using CasPaxos.Orleans.Chaos.Application;
 using CasPaxos.Orleans.Testing;
-using CasPaxos.Testing;
 
 namespace CasPaxos.Orleans.Chaos;
 
@@ -11,44 +12,58 @@ internal static class SoakRun
     /// <summary>Two in each quarter, so that the quarters can be compared.</summary>
     private const int Restarts = 8;
 
-    /// <returns>The problems.</returns>
-    public static async Task<List<string>> RunAsync(TimeSpan duration, int rate, int stored, FileInfo plot)
+    public static Command CreateCommand()
     {
-        var settings = SettingsFor(duration);
-        var cluster = new EventCluster(network: null, settings) { Patience = TimeSpan.FromMinutes(3) };
-        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-        var (load, samples) = (new SoakLoad(cluster, http, rate), new SoakSamples(cluster, http));
-        var cold = stored > 0 ? new ColdSoak(cluster, http, stored) : null;
-        await using var server = ReportServer.Create(settings["Reporter"], load.Observe);
-        await server.StartAsync();
-        plot.Directory!.Create();
-        EventRun.Report($"The curves are in {plot.FullName}. After a problem, the logs stay in {cluster.Folder}.");
-        List<string> problems = [];
-        try
+        var command = new CampaignCommand(
+            "soak",
+            "Runs an application with a constant amount of live data on three nodes. No size may keep growing, " +
+            "nothing acknowledged may be lost, and no silo may end by itself.");
+        var minutes = command.Number("--minutes", "The duration of the load.", 120, 1, 10_000);
+        var rate = command.Number("--rate", "How many grains are made in a second.", 50, 1, 2_000);
+        var cold = command.Number("--cold", "Stores so many states first, on modelled disks.", 0, 0, 50_000_000);
+        var plot = command.Option("--plot", "The SVG file with the curves so far.", "artifacts/soak.svg");
+        return command.Runs(() =>
         {
-            await StartAsync(cluster, settings, cold);
-            using var end = new CancellationTokenSource(duration);
-            var starts = cluster.Nodes.Count * (cold is null ? 1 : 2); // Cold silos have started twice.
-            var restarting = cold?.ActAsync(duration / 20) ?? RestartAsync(cluster, duration / Restarts, end.Token);
-            var waking = cold?.LoadAsync(rate, end.Token) ?? Task.CompletedTask;
-            await Task.WhenAll(load.RunAsync(end.Token), waking, SampleAsync(end.Token), restarting);
-            problems.AddRange(await load.CheckAsync());
-            problems.AddRange(cold is null ? [] : await cold.CheckAsync());
-            if (cluster.Starts - starts - await restarting is > 0 and var unplanned)
+            var duration = TimeSpan.FromMinutes(minutes());
+            var options = new SiloProcessClusterOptions
             {
-                problems.Add($"Silos have ended by themselves, as after a false eviction: {unplanned} times.");
-            }
-        }
-        catch (Exception failure) when (failure is TimeoutException or InvalidOperationException)
+                Settings = SettingsFor(duration),
+                Disks = cold() > 0 ? DiskKind.Modelled : DiskKind.Ordinary,
+                HasPatientCommands = false,
+            };
+            var cluster = new ApplicationCluster(options, [.. SoakLoad.Workloads, Features.Archive], isHurried: false);
+            return cluster.RunAsync(() => RunAsync(cluster, duration, rate(), cold(), new(plot())));
+        });
+    }
+
+    private static async Task<bool> RunAsync(
+        ApplicationCluster cluster, TimeSpan duration, int rate, int stored, FileInfo plot)
+    {
+        var (load, samples, report) = (new SoakLoad(cluster, rate), new SoakSamples(cluster), new Report());
+        var cold = stored > 0 ? new ColdSoak(cluster, stored) : null;
+        await cluster.ListenAsync(load.Observe);
+        plot.Directory!.Create();
+        Report.Line($"The curves are in {plot.FullName}.");
+        await StartAsync(cluster, cold);
+        using var end = new CancellationTokenSource(duration);
+        var starts = cluster.Silos.Count * (cold is null ? 1 : 2); // Cold silos have started twice.
+        var restarting = cold?.ActAsync(duration / 20) ?? RestartAsync(cluster, duration / Restarts, end.Token);
+        var waking = cold?.LoadAsync(rate, end.Token) ?? Task.CompletedTask;
+        await Task.WhenAll(load.RunAsync(end.Token), waking, SampleAsync(end.Token), restarting);
+        report.Add(await load.CheckAsync());
+        report.Add(cold is null ? [] : await cold.CheckAsync());
+        var unplanned = cluster.Silos.Sum(static silo => silo.Starts.Count) - starts - await restarting;
+        report.Require(unplanned <= 0, $"{unplanned} silos have ended by themselves, as after a false eviction.");
+        samples.All.ToList().ForEach(static series => Report.Line($"  {series}"));
+
+        // By default, journals and the markers of cleared states are kept, so the sizes must grow.
+        foreach (var series in samples.All.Where(static one => one.IsSize && !CampaignDefaults.AreKept))
         {
-            problems.Add(failure.Message);
-        }
-        finally
-        {
-            await cluster.DisposeAsync();
+            report.Require(!series.KeepsGrowing, $"This size keeps growing: {series.Name}.");
+            report.Require(series.Values.Max() > 0, $"This size was never seen: {series.Name}.");
         }
 
-        return Conclude(problems, samples.All, cluster.Folder);
+        return report.IsClean;
 
         async Task SampleAsync(CancellationToken end)
         {
@@ -61,45 +76,20 @@ internal static class SoakRun
         }
     }
 
-    private static async Task StartAsync(EventCluster cluster, Dictionary<string, string> settings, ColdSoak? cold)
+    private static async Task StartAsync(ApplicationCluster cluster, ColdSoak? cold)
     {
-        if (cold is null)
-        {
-            AddBackups();
-            await InitializeAsync();
-            return;
-        }
-
-        // The backups begin after the states are stored, so they must read them from the disk.
-        await cluster.AddCloudDisksAsync(teams: 1);
-        await InitializeAsync();
-        await cold.FillAsync();
-        AddBackups();
-        cluster.Nodes.ToList().ForEach(static node => node.Release());
-        await cluster.WaitUntilReadyAsync(cluster.Nodes);
-        await cold.WatchIdleDisksAsync();
-
-        void AddBackups()
-        {
-            settings["Service:BackupDirectory"] = Path.Combine(cluster.Folder.FullName, "backups");
-            settings["Service:ContinuousBackup"] = Path.Combine(cluster.Folder.FullName, "continuous");
-        }
-
-        async Task InitializeAsync()
-        {
-            await cluster.StartAsync(AppContext.BaseDirectory, teams: 1, hasDisks: false, hasClock: false);
-            await TestNodes.InitializeAsync([.. cluster.Nodes.Select(static node => node.Node)]);
-            await cluster.WaitUntilReadyAsync(cluster.Nodes);
-        }
+        // Cold states are stored before the backups begin, so that these must read them from the disk.
+        await (cold is null ? cluster.PrepareAsync() : cold.FillAsync());
+        cluster.Set("Service:BackupDirectory", cluster.Scope.PathOf("backups"));
+        cluster.Set("Service:ContinuousBackup", cluster.Scope.PathOf("continuous"));
+        await cluster.StartAsync(cold is null ? null : static () => Task.CompletedTask);
+        await (cold?.WatchIdleDisksAsync() ?? Task.CompletedTask);
     }
 
     /// <summary>Tombstones and backups must reach their steady state within the first quarter.</summary>
     private static Dictionary<string, string> SettingsFor(TimeSpan duration) => CampaignDefaults.Drop(
         new()
         {
-            ["Reporter"] = $"http://127.0.0.1:{FreePorts.Next()}",
-            ["Workloads"] = string.Join(' ', SoakLoad.Workloads.Append(Application.Features.Archive)),
-            ["Silo:KeepsTimeouts"] = "true",
             ["Service:TombstoneAge"] = $"{duration / 20}",
             ["Service:EraseInterval"] = $"{duration / 120}",
             ["Service:BackupInterval"] = $"{duration / 12}",
@@ -108,9 +98,9 @@ internal static class SoakRun
 
     /// <summary>Stops and kills by turns. It is always the same silo, so the others can show a leak.</summary>
     /// <returns>The number of restarts.</returns>
-    private static async Task<int> RestartAsync(EventCluster cluster, TimeSpan period, CancellationToken end)
+    private static async Task<int> RestartAsync(ApplicationCluster cluster, TimeSpan period, CancellationToken end)
     {
-        var (silo, due) = (cluster.Nodes[^1], Task.Delay(period / 2, end));
+        var (silo, due) = (cluster.Hosts[^1], Task.Delay(period / 2, end));
         for (var count = 0; ; count++)
         {
             await due.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -121,38 +111,10 @@ internal static class SoakRun
 
             due = Task.Delay(period, end);
             var isOrderly = count % 2 == 0;
-            EventRun.Report($"Silo {silo.Place} is {(isOrderly ? "stopped" : "killed")}, and started again.");
+            Report.Line($"Silo {silo.Number} is {(isOrderly ? "stopped" : "killed")}, and started again.");
             await silo.HoldDownAsync(isOrderly);
             silo.Release();
             await cluster.WaitUntilReadyAsync([silo]);
         }
-    }
-
-    private static List<string> Conclude(List<string> problems, IEnumerable<Series> all, DirectoryInfo logs)
-    {
-        foreach (var series in all)
-        {
-            EventRun.Report($"  {series}");
-            if (CampaignDefaults.AreKept)
-            {
-                continue; // By default, journals and the markers of cleared states are kept, so the sizes must grow.
-            }
-
-            if (series.KeepsGrowing)
-            {
-                problems.Add($"This size keeps growing: {series.Name}.");
-            }
-            else if (series.IsSize && series.Values.Max() == 0)
-            {
-                problems.Add($"This size was never seen: {series.Name}.");
-            }
-        }
-
-        if (problems.Count == 0)
-        {
-            logs.Delete(recursive: true);
-        }
-
-        return problems;
     }
 }

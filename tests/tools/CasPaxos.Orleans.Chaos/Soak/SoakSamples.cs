@@ -1,10 +1,11 @@
 using System.Text.Json;
 using CasPaxos.Orleans.Chaos.Application;
+using CasPaxos.Orleans.Testing;
 
 namespace CasPaxos.Orleans.Chaos;
 
 /// <summary>Measures the silos. Each figure is that of the silo where it is greatest.</summary>
-internal sealed class SoakSamples(EventCluster cluster, HttpClient http)
+internal sealed class SoakSamples(ApplicationCluster cluster)
 {
     private const double MiB = 1024 * 1024;
 
@@ -14,7 +15,7 @@ internal sealed class SoakSamples(EventCluster cluster, HttpClient http)
 
     public async Task TakeAsync(List<TimeSpan> calls)
     {
-        var silos = await Task.WhenAll(cluster.Nodes.Select(ReadGaugesAsync));
+        var silos = await Task.WhenAll(cluster.Hosts.Select(ReadGaugesAsync));
         Add("a node's table in MiB", Files("registers.db"));
         Add("a view in MiB", Files($"*{Features.Visits}*.db"));
         Add("all files of a silo in MiB", Files("*"));
@@ -44,7 +45,7 @@ internal sealed class SoakSamples(EventCluster cluster, HttpClient http)
         }
     }
 
-    private double Files(string pattern) => cluster.Nodes.Max(node => SizeOf(node.DataDirectory, pattern)) / MiB;
+    private double Files(string pattern) => cluster.Hosts.Max(node => SizeOf(node.DataDirectory, pattern)) / MiB;
 
     private void Add(string name, double value, bool isSize = true)
     {
@@ -52,16 +53,7 @@ internal sealed class SoakSamples(EventCluster cluster, HttpClient http)
         _series[name].Values.Add(value);
     }
 
-    private async Task<Dictionary<string, double>> ReadGaugesAsync(Machine machine)
-    {
-        try
-        {
-            using var answer = await http.PostAsync(new Uri(machine.HttpUrl, Features.Gauges), content: null);
-            return JsonSerializer.Deserialize<Dictionary<string, double>>(await answer.Content.ReadAsStringAsync())!;
-        }
-        catch (Exception failure) when (failure is HttpRequestException or OperationCanceledException)
-        {
-            return []; // It restarts.
-        }
-    }
+    /// <summary>A silo that restarts has none.</summary>
+    private static async Task<Dictionary<string, double>> ReadGaugesAsync(SiloProcess silo) =>
+        JsonSerializer.Deserialize<Dictionary<string, double>>((await silo.AskAsync(Features.Gauges)).Answer ?? "{}")!;
 }

@@ -31,9 +31,13 @@ internal sealed class Sky(SiloNetwork network) : IAsyncDisposable
 
     public IPAddress AddressOf(int place) => network.AddressOf(place);
 
-    /// <summary>Returns the command that runs a program on a machine, in the same process.</summary>
-    public string[] LauncherOf(int place) =>
-        [.. network.LauncherOf(place), "sh", "-c", "mount --bind \"$0\" /etc/hosts && exec \"$@\"", HostsOf(place)];
+    /// <summary>Puts a silo on a machine, for its next start.</summary>
+    public void Place(SiloProcess silo, int place)
+    {
+        const string Script = "mount --bind \"$0\" /etc/hosts && exec \"$@\"";
+        silo.Launcher = [.. network.LauncherOf(place), "sh", "-c", Script, HostsOf(place)];
+        silo.Set(network.SettingsOf(place));
+    }
 
     /// <summary>Returns the median time of a packet from one zone to another: into a zone, and out of one.</summary>
     public async Task<TimeSpan> MeasureDelayAsync()

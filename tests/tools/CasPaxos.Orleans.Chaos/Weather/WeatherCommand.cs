@@ -12,66 +12,31 @@ internal static class WeatherCommand
 
     private static readonly string[] Programs = ["/usr/sbin/nft", "/usr/bin/vde_switch", "/usr/bin/wirefilter"];
 
-    private static readonly Option<WeatherEvent[]> Events = new("--events")
+    public static Command Create()
     {
-        Description = "What happens in each round, in this order. By default everything, in the order of the seed.",
-        AllowMultipleArgumentsPerToken = true,
-    };
-
-    private static readonly Option<int> Rounds = new("--rounds")
-    {
-        Description = "How often the events happen; 1 to 100. A round of all takes about eleven minutes.",
-        DefaultValueFactory = _ => 3,
-    };
-
-    private static readonly Option<int?> PauseLimit = new("--pause-limit")
-    {
-        Description = "The silos' PauseLimit in seconds; 9 to 60. By default they have no such setting.",
-    };
-
-    private static readonly Option<double?> Seconds = new("--seconds")
-    {
-        Description = "How long each passing fault lasts; 1 to 120. By default the seed chooses from 1 to 30.",
-    };
-
-    public static Command Create(Option<int> seed)
-    {
-        var command = new Command(
+        var command = new CampaignCommand(
             "weather",
             "Runs an application with default settings in three zones, through the faults of an ordinary day in a " +
-            "cloud. The exit status is 1 if a silo is evicted that was away for less than PauseLimit, if a dead or " +
-            "useless one stays, or if anything acknowledged is lost.")
+            "cloud. No silo may be evicted that was away for less than PauseLimit, no dead or useless one may stay, " +
+            "and nothing acknowledged may be lost.");
+        var events = command.Option<WeatherEvent[]>("--events", "What happens. Default: all, in the seed's order.");
+        var rounds = command.Number("--rounds", "How often. A round of all takes about eleven minutes.", 3, 1, 100);
+        var limit = command.Number("--pause-limit", "The silos' PauseLimit in seconds; 0 for no setting.", 0, 9, 60);
+        var seconds = command.Number("--seconds", "How long a passing fault lasts; 0 for 1 to 30.", 0.0, 1, 120);
+        var seed = command.Seed();
+        return command.Runs(async () =>
         {
-            Events, Rounds, PauseLimit, Seconds, seed,
-        };
-        command.SetAction(async parsed =>
-        {
-            if (FindProblem(parsed) is { } problem)
-            {
-                await Console.Error.WriteLineAsync(problem);
-                return 1;
-            }
-
             if (Environment.GetEnvironmentVariable(Inside) is null)
             {
-                return await RunIsolatedAsync();
+                return await RunIsolatedAsync() == 0;
             }
 
             await using var sky = await Sky.CreateAsync();
-            await using var silos = new WeatherSilos(sky, parsed.GetValue(PauseLimit));
-            var run = new WeatherRun(sky, silos, parsed.GetValue(seed), parsed.GetValue(Seconds));
-            return await run.RunAsync(parsed.GetValue(Events) ?? [], parsed.GetValue(Rounds)) ? 0 : 1;
+            var silos = new WeatherSilos(sky, limit() > 0 ? limit() : null);
+            var run = new WeatherRun(sky, silos, seed(), seconds() > 0 ? seconds() : null);
+            return await silos.Cluster.RunAsync(() => run.RunAsync(events(), rounds()));
         });
-        return command;
     }
-
-    private static string? FindProblem(ParseResult parsed) =>
-        parsed.GetValue(Rounds) is < 1 or > 100 ? $"--rounds is {parsed.GetValue(Rounds)}, but must be 1 to 100."
-        : parsed.GetValue(PauseLimit) is < 9 or > 60
-            ? $"--pause-limit is {parsed.GetValue(PauseLimit)}, but must be 9 to 60."
-        : parsed.GetValue(Seconds) is not (null or (>= 1 and <= 120))
-            ? $"--seconds is {parsed.GetValue(Seconds)}, but must be 1 to 120."
-        : null;
 
     /// <summary>No packet can leave the new network, and all that runs in it ends with the copy.</summary>
     private static async Task<int> RunIsolatedAsync()

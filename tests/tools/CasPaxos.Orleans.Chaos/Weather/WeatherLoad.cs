@@ -5,12 +5,9 @@ using CasPaxos.Orleans.Chaos.Application;
 namespace CasPaxos.Orleans.Chaos;
 
 /// <summary>Adds numbers to the states of grains, through all silos, and remembers the acknowledged ones.</summary>
-internal sealed class WeatherLoad(WeatherSilos silos) : IDisposable
+internal sealed class WeatherLoad(WeatherSilos silos)
 {
     private const int Grains = 24;
-
-    private readonly HttpClient _http =
-        new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(5) };
 
     private readonly ConcurrentBag<long> _acknowledged = [];
     private long _last;
@@ -58,8 +55,6 @@ internal sealed class WeatherLoad(WeatherSilos silos) : IDisposable
         return $"{_acknowledged.Count} of {_last} writes were acknowledged, and none of them is lost.";
     }
 
-    public void Dispose() => _http.Dispose();
-
     /// <summary>Without a grain, the number chooses one.</summary>
     private async Task<bool> AddAsync(int silo, int? grain)
     {
@@ -86,17 +81,6 @@ internal sealed class WeatherLoad(WeatherSilos silos) : IDisposable
     }
 
     /// <summary>Returns null if the silo fails or is silent.</summary>
-    private async Task<string?> AskAsync(int silo, string request, string path = Features.States)
-    {
-        try
-        {
-            using var content = new StringContent(request);
-            using var answer = await _http.PostAsync(new Uri(silos.UrlOf(silo), path), content);
-            return answer.IsSuccessStatusCode ? await answer.Content.ReadAsStringAsync() : null;
-        }
-        catch (Exception failure) when (failure is HttpRequestException or OperationCanceledException)
-        {
-            return null;
-        }
-    }
+    private async Task<string?> AskAsync(int silo, string request, string path = Features.States) =>
+        (await silos[silo].AskAsync(path, request, seconds: 5)).Answer;
 }

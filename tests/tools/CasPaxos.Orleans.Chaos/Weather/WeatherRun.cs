@@ -66,38 +66,28 @@ internal sealed class WeatherRun(Sky sky, WeatherSilos silos, int seed, double? 
 
     public async Task<bool> RunAsync(WeatherEvent[] chosen, int rounds)
     {
-        using var load = new WeatherLoad(silos);
+        var load = new WeatherLoad(silos);
         using var end = new CancellationTokenSource();
-        try
+        Report.Line($"A packet takes {(await sky.MeasureDelayAsync()).TotalMilliseconds:F1} ms between two zones.");
+        await silos.StartAllAsync();
+        var writing = load.RunAsync(end.Token);
+        await using var zones = new ZoneClients(WeatherLoad.CallOtherGrainAsync);
+        await zones.StartAsync(silos.Cluster);
+        foreach (var one in Enumerable.Range(0, rounds).SelectMany(_ => chosen is [] ? ShuffleAll() : chosen))
         {
-            var delay = await sky.MeasureDelayAsync();
-            EventRun.Report($"Seed {seed}. A packet takes {delay.TotalMilliseconds:F1} ms between two zones.");
-            await silos.StartAllAsync();
-            var writing = load.RunAsync(end.Token);
-            await using var zones = new ZoneClients(WeatherLoad.CallOtherGrainAsync);
-            await zones.StartAsync(WeatherSilos.JoinZone);
-            foreach (var one in Enumerable.Range(0, rounds).SelectMany(_ => chosen is [] ? ShuffleAll() : chosen))
-            {
-                // Old connections may still be silent when the next event begins.
-                await Task.Delay(TimeSpan.FromSeconds(_random.Next(4, 8)));
-                await SettleAsync(zones);
-                await (one < WeatherEvent.LastingPortCut ? CauseAsync(one) : OutlastAsync(one, load));
-            }
-
-            await Task.Delay(EvictionMax);
+            // Old connections may still be silent when the next event begins.
+            await Task.Delay(TimeSpan.FromSeconds(_random.Next(4, 8)));
             await SettleAsync(zones);
-            await end.CancelAsync();
-            await writing;
-            EventRun.Report($"PASSED. {await load.CheckAsync()}");
-            sky.Folder.Delete(recursive: true);
-            return true;
+            await (one < WeatherEvent.LastingPortCut ? CauseAsync(one) : OutlastAsync(one, load));
         }
-        catch (Exception failure)
-        {
-            await end.CancelAsync();
-            EventRun.Report($"FAILED. {failure.Message} The logs are in {sky.Folder}.");
-            return false;
-        }
+
+        await Task.Delay(EvictionMax);
+        await SettleAsync(zones);
+        await end.CancelAsync();
+        await writing;
+        Report.Line(await load.CheckAsync());
+        sky.Folder.Delete(recursive: true);
+        return true;
     }
 
     private async Task SettleAsync(ZoneClients zones)
@@ -124,7 +114,7 @@ internal sealed class WeatherRun(Sky sky, WeatherSilos silos, int seed, double? 
         // Half of the faults end just in time.
         var (longest, any) = (Math.Min(30, silos.PauseLimit.TotalSeconds - 0.6), _random.Next(1, 31));
         var time = TimeSpan.FromSeconds(seconds ?? (_random.Next(2) == 0 ? longest : any));
-        EventRun.Report($"{one}, with {time.TotalSeconds} s.");
+        Report.Line($"{one}, with {time.TotalSeconds} s.");
         return one switch
         {
             WeatherEvent.Blackout => AwayAsync(some, () => FilterAsync(Around(some, Drop), time)),
@@ -153,7 +143,7 @@ internal sealed class WeatherRun(Sky sky, WeatherSilos silos, int seed, double? 
             ? [silo, (silo + _random.Next(1, All.Length)) % All.Length]
             : [silo];
         var places = Array.ConvertAll(some, end => silos.Places[end]);
-        EventRun.Report($"{one}: silo {string.Join(" and ", some)}.");
+        Report.Line($"{one}: silo {string.Join(" and ", some)}.");
         var clock = Stopwatch.StartNew();
         await (one switch
         {
@@ -170,7 +160,7 @@ internal sealed class WeatherRun(Sky sky, WeatherSilos silos, int seed, double? 
         var evicted = await silos.WaitForOneAsync(some, limit);
         Expect.That(evicted is [_] || one == WeatherEvent.LastingOneWay, $"A useless silo has stayed for {limit}.");
         await load.RequireUsefulAsync([.. All.Except(evicted)]);
-        EventRun.Report($"  The cluster is useful after {clock.Elapsed.TotalSeconds:F1} s.");
+        Report.Line($"  The cluster is useful after {clock.Elapsed.TotalSeconds:F1} s.");
 
         // A starved silo may be too slow to read the news.
         await Task.WhenAll(evicted.Select(ended => one == WeatherEvent.StarvedThreads
@@ -194,7 +184,7 @@ internal sealed class WeatherRun(Sky sky, WeatherSilos silos, int seed, double? 
     {
         var clock = Stopwatch.StartNew();
         await fault();
-        EventRun.Report($"  Away for {clock.Elapsed.TotalSeconds:F1} s: silo {string.Join(" and ", some)}.");
+        Report.Line($"  Away for {clock.Elapsed.TotalSeconds:F1} s: silo {string.Join(" and ", some)}.");
         silos.Excuse(clock.Elapsed >= silos.PauseLimit ? some : []);
     }
 
@@ -213,9 +203,9 @@ internal sealed class WeatherRun(Sky sky, WeatherSilos silos, int seed, double? 
 
     private Task StallAsync(int[] nodes, TimeSpan time) => Task.WhenAll(nodes.Select(async node =>
     {
-        await silos.Disks[node].FreezeAsync();
+        await silos.Cluster.Disks[node].FreezeAsync();
         await Task.Delay(time);
-        await silos.Disks[node].ThawAsync();
+        await silos.Cluster.Disks[node].ThawAsync();
     }));
 
     /// <summary>The old processes vanish without a word, as their machines would.</summary>
@@ -255,6 +245,6 @@ internal sealed class WeatherRun(Sky sky, WeatherSilos silos, int seed, double? 
     {
         await silos.KillAsync(some);
         var time = await silos.WaitForEvictionsAsync(limit);
-        EventRun.Report($"  Evicted after {time.TotalSeconds:F1} s: silo {string.Join(" and ", some)}.");
+        Report.Line($"  Evicted after {time.TotalSeconds:F1} s: silo {string.Join(" and ", some)}.");
     }
 }

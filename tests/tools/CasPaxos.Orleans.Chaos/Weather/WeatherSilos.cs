@@ -2,27 +2,18 @@ using System.Diagnostics;
 using System.Text.RegularExpressions;
 using CasPaxos.Orleans.Chaos.Application;
 using CasPaxos.Orleans.Testing;
-using Orleans.Configuration;
 
 namespace CasPaxos.Orleans.Chaos;
 
 /// <summary>A node and a plain silo in each zone. It knows which of them may be evicted, and which were.</summary>
 /// <param name="sky">Their machines.</param>
 /// <param name="pauseLimit">In seconds; null for the default.</param>
-internal sealed partial class WeatherSilos(Sky sky, int? pauseLimit) : IAsyncDisposable
+internal sealed partial class WeatherSilos(Sky sky, int? pauseLimit)
 {
     public const int Nodes = Sky.Zones;
     public const int Count = 2 * Nodes;
     public const int SiloPort = 11111;
 
-    private const string ClusterId = "weather";
-
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
-
-    private static readonly Uri[] Addresses =
-        [.. Enumerable.Range(0, Nodes).Select(static node => new Uri($"http://{Sky.NameOf(node)}:7070"))];
-
-    private readonly SiloProcess?[] _processes = new SiloProcess?[Count];
     private readonly HashSet<string> _judged = [];
 
     /// <summary>The places at which one eviction is in order.</summary>
@@ -34,33 +25,39 @@ internal sealed partial class WeatherSilos(Sky sky, int? pauseLimit) : IAsyncDis
 
     public int[] Places { get; } = [.. Enumerable.Range(0, Count)];
 
-    public List<NodeDisk> Disks { get; } = [];
+    public SiloProcessCluster Cluster { get; } = new(new()
+    {
+        Silos = Count,
+        Disks = DiskKind.Small,
+        Program = ApplicationCluster.Present,
+        NodeAddressOf = static node => new($"http://{Sky.NameOf(node)}:7070"),
+        Settings = ApplicationCluster.SettingsFor([Features.States], isHurried: false, network: null),
+        SettingsOf = static silo => new Dictionary<string, string>
+        {
+            ["Silo:SiloPort"] = $"{SiloPort}",
+            ["Silo:GatewayPort"] = "30000",
+            ["CasPaxos:Cluster:Zone"] = ZoneClients.ZoneOf(silo % Sky.Zones),
+        },
+    });
 
-    public SiloProcess this[int silo] => _processes[silo]!;
-
-    public static void JoinZone(IClientBuilder client, string zone) => ZoneClients.UseNodes(client, Addresses, zone)
-        .Configure<ClusterOptions>(static ids => (ids.ServiceId, ids.ClusterId) = ("events", ClusterId));
-
-    public Uri UrlOf(int silo) => new($"http://{sky.AddressOf(Places[silo])}:8080");
+    public SiloProcess this[int silo] => Cluster.Silos[silo];
 
     public async Task StartAllAsync()
     {
-        while (Disks.Count < Nodes)
+        await Cluster.PrepareAsync();
+        if (pauseLimit is not null)
         {
-            Disks.Add(await NodeDisk.CreateAsync());
+            Cluster.Set("CasPaxos:Cluster:PauseLimit", $"{PauseLimit}");
         }
 
-        var started = StartAsync([.. Enumerable.Range(0, Count)]);
-        await TestNodes.InitializeAsync(Addresses);
-        await started;
+        await Task.WhenAll(StartAsync([.. Enumerable.Range(0, Count)]), Cluster.InitializeAsync());
     }
 
     /// <summary>Starts silos at their places, and waits until they have joined.</summary>
-    public Task StartAsync(params int[] silos) => Task.WhenAll(silos.Select(async silo =>
+    public Task StartAsync(params int[] silos) => Task.WhenAll(silos.Select(silo =>
     {
-        await (_processes[silo]?.DisposeAsync() ?? ValueTask.CompletedTask);
-        _processes[silo] = Start(silo);
-        await this[silo].WaitUntilReadyAsync(Patience);
+        sky.Place(this[silo], Places[silo]);
+        return this[silo].RestartAsync();
     }));
 
     /// <summary>Kills silos, whose evictions are then in order.</summary>
@@ -105,16 +102,10 @@ internal sealed partial class WeatherSilos(Sky sky, int? pauseLimit) : IAsyncDis
         var evicted = Judge();
         _excused.Clear();
         int[] ending = [.. Enumerable.Range(0, Count).Where(silo => evicted.Contains(Places[silo]))];
-        await Task.WhenAll(ending.Select(silo => this[silo].WaitForExitAsync(Patience)));
+        await Task.WhenAll(ending.Select(silo => this[silo].WaitForExitAsync()));
         await StartAsync(ending);
-        var ended = Array.FindIndex(_processes, static process => process!.Id is null);
+        var ended = Cluster.Silos.ToList().FindIndex(static process => process.Id is null);
         Expect.That(ended < 0, $"Silo {ended} has ended by itself.");
-    }
-
-    public async ValueTask DisposeAsync()
-    {
-        await Task.WhenAll(_processes.OfType<SiloProcess>().Select(static process => process.DisposeAsync().AsTask()));
-        await Task.WhenAll(Disks.Select(static disk => disk.DisposeAsync().AsTask()));
     }
 
     [GeneratedRegex(@"\((?<silo>S(?<address>[0-9.]+):[0-9:]+)\) is evicted\. (?<evidence>.*)\n")]
@@ -124,45 +115,16 @@ internal sealed partial class WeatherSilos(Sky sky, int? pauseLimit) : IAsyncDis
     private List<int> Judge()
     {
         List<int> places = [];
-        var logs = string.Concat(_processes.Select(static process => process!.ReadLog()));
+        var logs = string.Concat(Cluster.Silos.Select(static process => process.ReadLog()));
         foreach (var found in Evictions().Matches(logs).Where(found => _judged.Add(found.Groups["silo"].Value)))
         {
             var place = Enumerable.Range(0, Sky.Places)
                 .Single(one => $"{sky.AddressOf(one)}" == found.Groups["address"].Value);
-            EventRun.Report($"  The silo on machine {place} is evicted. {found.Groups["evidence"]}");
+            Report.Line($"  The silo on machine {place} is evicted. {found.Groups["evidence"]}");
             Expect.That(_excused.Remove(place), $"The silo on machine {place} was not away for the pause limit.");
             places.Add(place);
         }
 
         return places;
-    }
-
-    private SiloProcess Start(int silo)
-    {
-        var node = silo < Nodes ? silo : (int?)null;
-        var directory = Path.Combine(Disks[silo % Nodes].Directory, "store");
-        var settings = new Dictionary<string, string>(TestNodes.SettingsOf(Addresses, node, directory))
-        {
-            ["Workloads"] = Features.States,
-            ["Silo:KeepsTimeouts"] = "true",
-            ["Silo:ClusterId"] = ClusterId,
-            ["Silo:AdvertisedIPAddress"] = UrlOf(silo).Host,
-            ["Silo:SiloPort"] = $"{SiloPort}",
-            ["Silo:GatewayPort"] = "30000",
-            ["Silo:HttpUrl"] = UrlOf(silo).GetLeftPart(UriPartial.Authority),
-            ["CasPaxos:Cluster:Zone"] = ZoneClients.ZoneOf(silo % Sky.Zones),
-            ["CasPaxos:Cluster:ClientSecrets:0"] = SiloProcessCluster.ClientSecret,
-        };
-        if (pauseLimit is not null)
-        {
-            settings["CasPaxos:Cluster:PauseLimit"] = $"{PauseLimit}";
-        }
-
-        return SiloProcess.Start(
-            settings,
-            Path.Combine(sky.Folder.FullName, $"silo-{silo}.log"),
-            command: "",
-            sky.LauncherOf(Places[silo]),
-            typeof(Features).Assembly.Location);
     }
 }

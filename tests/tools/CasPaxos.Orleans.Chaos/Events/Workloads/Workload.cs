@@ -95,9 +95,7 @@ internal abstract class Workload(Silos silos, Timeline timeline, int writers, in
     /// <summary>The milliseconds before a writer's next number.</summary>
     protected virtual int PauseOf(int writer) => pauseMilliseconds;
 
-    protected async Task<long[]> ReadAsync(string request) =>
-        Array.ConvertAll(
-            (await silos.InsistAsync(request)).Split(' ', StringSplitOptions.RemoveEmptyEntries), Features.Parse);
+    protected Task<long[]> ReadAsync(string request) => silos.ReadAsync(request);
 
     protected void Complain(string place, IEnumerable<string> problems) =>
         problems.ToList().ForEach(problem => Problems.Enqueue($"{problem} ({place})"));
