@@ -42,6 +42,10 @@ internal static class Surroundings
     /// <summary>Does the same for synchronous work, also in the caller's context.</summary>
     public static Task Run(Action work) => Simulated?.Tasks.StartNew(work) ?? Task.Run(work);
 
+    /// <summary>Starts synchronous work that may take minutes, on a thread of its own.</summary>
+    public static Task<T> RunLong<T>(Func<T> work) => Simulated?.Tasks.StartNew(work)
+        ?? Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
     /// <summary>Cancels a source, and runs its callbacks on the thread pool.</summary>
     public static Task CancelAsync(CancellationTokenSource source) =>
         Simulated is null ? source.CancelAsync() : Run(source.Cancel);

@@ -109,9 +109,9 @@ internal sealed class ChainKeeper : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _end.CancelAsync();
+        await Surroundings.CancelAsync(_end);
         await Task.WhenAll(Base ?? Task.CompletedTask, Merge ?? Task.CompletedTask, _verifier.Work)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            .ConfigureAwait(Surroundings.AnyOutcome);
         await (_base?.Tails.DisposeAsync() ?? ValueTask.CompletedTask);
         await _tails.DisposeAsync();
         _end.Dispose();

@@ -57,7 +57,8 @@ internal sealed class ChainPages(Cut cut, ChainStep step, int pageSize)
     private async Task<RegisterPage> ReadAsync(
         Func<ISnapshotStore, Guid, CancellationToken, Task<CutPage>> read, CancellationToken stop)
     {
-        using var late = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        using var grace = new CancellationTokenSource(Timeout.InfiniteTimeSpan, Surroundings.Clock);
+        using var late = CancellationTokenSource.CreateLinkedTokenSource(stop, grace.Token);
         var pages = new Dictionary<int, CutPage>();
         await Task.WhenAll(cut.Counted.Where(slot => step.Sources.Contains(slot.Slot)).Select(AskAsync));
         stop.ThrowIfCancellationRequested();
@@ -87,7 +88,7 @@ internal sealed class ChainPages(Cut cut, ChainStep step, int pageSize)
                 pages.Add(slot.Slot, page);
                 if (!wereEnough && CutPage.Suffices(cut.Configuration, SlotSet.Of(pages.Keys)))
                 {
-                    late.CancelAfter(Grace);
+                    grace.CancelAfter(Grace);
                 }
             }
         }

@@ -78,11 +78,8 @@ internal sealed class ChainStore(IBackupStorage storage, TimeProvider? time = nu
         });
         if (file.Parent is null)
         {
-            unreadable = await Task.Factory.StartNew(
-                () => new ExportSurvey(packed, wants: null, logs, stop).UnreadableCount,
-                stop,
-                TaskCreationOptions.LongRunning,
-                TaskScheduler.Default);
+            unreadable = await Surroundings.RunLong(
+                () => new ExportSurvey(packed, wants: null, logs, stop).UnreadableCount);
             packed.Position = 0;
         }
 
@@ -124,7 +121,7 @@ internal sealed class ChainStore(IBackupStorage storage, TimeProvider? time = nu
             }
             catch (IOException) when (attempt < ReadsMax)
             {
-                await Task.Delay(TimeSpan.FromMilliseconds(200 * attempt), stop);
+                await Task.Delay(TimeSpan.FromMilliseconds(200 * attempt), Surroundings.Clock, stop);
             }
         }
     }
@@ -135,7 +132,7 @@ internal sealed class ChainStore(IBackupStorage storage, TimeProvider? time = nu
     /// <summary>The call gets an action that starts its time again.</summary>
     private async Task LimitAsync(Func<Action, CancellationToken, Task> call, TimeSpan limit, CancellationToken stop)
     {
-        using var deadline = new CancellationTokenSource(limit, time ?? TimeProvider.System);
+        using var deadline = new CancellationTokenSource(limit, time ?? Surroundings.Clock);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, deadline.Token);
         try
         {

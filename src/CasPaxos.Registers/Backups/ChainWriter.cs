@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using CasPaxos.Increments;
 using CasPaxos.Partitions;
 using CasPaxos.Registers.Copies;
@@ -126,7 +125,7 @@ internal sealed class ChainWriter(RegisterClient registers, ChainStore store, Ch
         ChainFile.FolderOf(cut.Configuration.ClusterId),
         number,
         ChainFile.Round(cut.Moment),
-        RandomNumberGenerator.GetHexString(16, lowercase: true),
+        Surroundings.Random.GetHexString(16, lowercase: true),
         parent);
 
     private static long? Find(Dictionary<Guid, long> positions, Cut cut, int slot) =>

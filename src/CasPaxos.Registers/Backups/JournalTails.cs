@@ -65,8 +65,8 @@ internal sealed class JournalTails : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _end.CancelAsync();
-        await _polling.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Surroundings.CancelAsync(_end);
+        await _polling.ConfigureAwait(Surroundings.AnyOutcome);
         _end.Dispose();
     }
 
@@ -87,8 +87,11 @@ internal sealed class JournalTails : IAsyncDisposable
         while (true)
         {
             await Task.Delay(interval, _registers.Time, _end.Token);
-            await ((Task)Task.WhenAll(_tails.Select(one => AdvanceAsync(one.Key.Store, one.Value, _end.Token))))
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+            // The order of a concurrent dictionary differs from process to process, and a seed must repeat its run.
+            var tails = _tails.ToArray().OrderBy(static one => one.Key);
+            await ((Task)Task.WhenAll(tails.Select(one => AdvanceAsync(one.Key.Store, one.Value, _end.Token))))
+                .ConfigureAwait(Surroundings.AnyOutcome);
         }
     }
 

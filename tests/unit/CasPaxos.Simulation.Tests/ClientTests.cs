@@ -12,7 +12,7 @@ public sealed class ClientTests
         var results = SeedLoop.Require(ClientRun.Run, first: 1, count: 20);
 
         Assert.Equal(
-            Enum.GetValues<WorkloadKind>().Except([WorkloadKind.SlowAttempts]),
+            Enum.GetValues<WorkloadKind>().Except([WorkloadKind.SlowAttempts, WorkloadKind.Chains]),
             Enumerable.Range(1, 20).Select(static seed => ClientRun.KindOf(seed)).Distinct().Order());
         Assert.All(results, static result => Assert.NotEqual(0, result.Operations));
         Assert.Contains(results, static result => result.Unknown > 0);

@@ -15,7 +15,7 @@ public sealed class JobTests
     [InlineData("Erasure", "is Erased")]
     [InlineData("Jobs", "adopts epoch 3")]
     [InlineData("Shards", "begins: a cleaning")]
-    [InlineData("Races", "adds file 2 to the chain")]
+    [InlineData("Races", "has read a whole cut")]
     [InlineData("Changes", "gets the position")]
     [InlineData("Loads", "has loaded")]
     [InlineData("Rollback", "know of later changes")]

@@ -35,7 +35,8 @@ internal static class ScratchFile
     /// <summary>Returns a filled file, at its beginning.</summary>
     public static async Task<Stream> FillAsync(Func<Stream, Task> fill)
     {
-        var file = Create();
+        // Transfers of a real file end on the thread pool, which a simulation must not reach.
+        Stream file = Surroundings.Simulated is null ? Create() : new MemoryStream();
         try
         {
             await fill(file);

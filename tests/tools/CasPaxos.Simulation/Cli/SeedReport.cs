@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.CompilerServices;
-using CasPaxos.Simulation.Backups;
 using CasPaxos.Simulation.Clients;
 using CasPaxos.Simulation.Coordinating;
 using CasPaxos.Simulation.Damage;
@@ -35,8 +34,6 @@ internal sealed class SeedReport(Type simulation, string option, params string[]
     public static readonly SeedReport Evictions = new(typeof(EvictionRun), "--evictions", "evictions", "refused");
 
     public static readonly SeedReport Damage = new(typeof(DamageRun), "--damage", "registers unreadable");
-
-    public static readonly SeedReport Backups = new(typeof(ChainRun), "--backups", "increments", "files deleted");
 
     public static readonly SeedReport Client = new(typeof(ClientRun), "--client", "operations", "unknown");
 

@@ -97,11 +97,6 @@ internal static class SimulationCommand
         Description = "Simulate attempts on a register with several damaged copies. Also with --seed and --mutants.",
     };
 
-    private static readonly Option<bool> Backups = new("--backups")
-    {
-        Description = "Simulate two writers of a continuous backup. Also with --seed and --mutants.",
-    };
-
     private static readonly Option<bool> Growth = new("--growth")
     {
         Description = "Simulate the planner of a cluster of 100 to 300 nodes. Also with --seed and --mutants.",
@@ -130,7 +125,7 @@ internal static class SimulationCommand
             + "the seed.")
         {
             Seeds, First, Seed, Trace, Html, Mutants, Rare, Sample, Mutant, Model, Deep, Export, Coordination, Logs,
-            Parts, Streams, Healing, Evictions, Damage, Backups, Growth, Client, Minutes, Compare,
+            Parts, Streams, Healing, Evictions, Damage, Growth, Client, Minutes, Compare,
         };
         command.Validators.Add(static result =>
         {
@@ -142,12 +137,12 @@ internal static class SimulationCommand
             if (result.GetResult(Html) is not null
                 && (result.GetResult(Seed) is null || result.GetValue(Coordination) || result.GetValue(Logs)
                     || result.GetValue(Streams) || result.GetValue(Healing)
-                    || result.GetValue(Evictions) || result.GetValue(Backups) || result.GetValue(Growth)
+                    || result.GetValue(Evictions) || result.GetValue(Growth)
                     || result.GetValue(Damage)))
             {
                 result.AddError(
                     "--html draws one seed of the protocol. Use it with --seed, without --coordination, --logs, " +
-                    "--streams, --healing, --evictions, --damage, --backups and --growth.");
+                    "--streams, --healing, --evictions, --damage and --growth.");
             }
 
             if (result.GetValue(Sample) && (!result.GetValue(Mutants) || result.GetValue(Rare)
@@ -221,7 +216,6 @@ internal static class SimulationCommand
             (Healing, HealingMutants.All, SeedReport.Healing.Run),
             (Evictions, EvictionMutants.All, SeedReport.Evictions.Run),
             (Damage, DamageMutants.All, SeedReport.Damage.Run),
-            (Backups, ChainMutants.All, SeedReport.Backups.Run),
             (Growth, GrowthMutants.All, GrowthReport.Run),
         ];
         if (Array.Find(layers, one => result.GetValue(one.Option) || one.Mutants.Contains(mutant))

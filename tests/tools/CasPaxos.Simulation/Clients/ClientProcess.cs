@@ -11,13 +11,15 @@ internal sealed class ClientProcess : TaskScheduler, ISimulatedProcess
     private double _lag;
     private int _firing; // The id of the task that runs a timer's callback.
 
-    /// <param name="world">The true time.</param>
-    /// <param name="skew">By how many seconds its time of day is wrong.</param>
     public ClientProcess(ClientWorld world, double skew = 0)
     {
         _world = world;
-        (Tasks, Clock) = (new TaskFactory(this), new ProcessClock(this, skew));
+        Skew = skew;
+        (Tasks, Clock) = (new TaskFactory(this), new ProcessClock(this));
     }
+
+    /// <summary>By how many seconds its time of day is wrong.</summary>
+    public double Skew { get; set; }
 
     public TaskFactory Tasks { get; }
 
@@ -80,18 +82,19 @@ internal sealed class ClientProcess : TaskScheduler, ISimulatedProcess
         });
     }
 
-    private sealed class ProcessClock(ClientProcess process, double skew) : TimeProvider
+    private sealed class ProcessClock(ClientProcess process) : TimeProvider
     {
         /// <summary>The library takes the timestamp 0 for "never".</summary>
         private const long Origin = 1000 * TimeSpan.TicksPerSecond;
 
-        private readonly DateTimeOffset _began = DateTimeOffset.UnixEpoch.AddYears(50).AddSeconds(skew);
+        private static readonly DateTimeOffset Began = DateTimeOffset.UnixEpoch.AddYears(50);
 
         public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
         public override long GetTimestamp() => Origin + process._world.Events.Now;
 
-        public override DateTimeOffset GetUtcNow() => _began.AddTicks(process._world.Events.Now);
+        public override DateTimeOffset GetUtcNow() =>
+            Began.AddSeconds(process.Skew).AddTicks(process._world.Events.Now);
 
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
         {

@@ -19,16 +19,23 @@ internal static class ClientRun
         .. Enumerable.Repeat(WorkloadKind.RandomMix, 4), .. Enumerable.Repeat(WorkloadKind.Contention, 9),
     ];
 
-    public static WorkloadKind KindOf(long seed) => seed is >= FirstSlowAttempts and < FirstFullSize
-        ? WorkloadKind.SlowAttempts
-        : Kinds[(ulong)seed % (ulong)Kinds.Length];
+    public static WorkloadKind KindOf(long seed) => seed switch
+    {
+        >= ChainWriters.FirstSeed and < FirstSlowAttempts => WorkloadKind.Chains,
+        >= FirstSlowAttempts and < FirstFullSize => WorkloadKind.SlowAttempts,
+        _ => Kinds[(ulong)seed % (ulong)Kinds.Length],
+    };
 
     public static string WorkloadOf(long seed) =>
         seed >= ClusterRun.FirstSeed ? ClusterRun.WorkloadOf(seed) : $"{KindOf(seed)}";
 
-    /// <summary>Returns a seed, and after each second small one a seed of a whole cluster.</summary>
-    public static long[] WithClusters(long seed) =>
-        seed is > 0 and < FirstFullSize && seed % 2 == 0 ? [seed, ClusterRun.SeedOf((seed / 2) - 1)] : [seed];
+    /// <summary>Returns a seed, and beside most small ones a seed of another range.</summary>
+    public static long[] WithClusters(long seed) => (seed % 20) switch
+    {
+        _ when seed is <= 0 or >= 100_000_000 => [seed],
+        1 => [seed, ChainWriters.FirstSeed + (seed / 20)],
+        _ => seed % 2 == 0 ? [seed, ClusterRun.SeedOf((seed / 2) - 1)] : [seed],
+    };
 
     public static (string? Violation, int Operations, int Unknown, ulong TraceHash) Run(long seed)
     {
@@ -49,7 +56,8 @@ internal static class ClientRun
 
     /// <summary>Draws the mix of a seed; null if its workload has none.</summary>
     public static Mix? MixOf(long seed) =>
-        seed < ClusterRun.FirstSeed && KindOf(seed) is not WorkloadKind.Contention and var kind
+        seed < ClusterRun.FirstSeed
+        && KindOf(seed) is not (WorkloadKind.Contention or WorkloadKind.Chains) and var kind
             ? Mix.Draw(kind, seed, isFullSize: seed >= FirstFullSize)
             : null;
 
@@ -63,18 +71,15 @@ internal static class ClientRun
     /// <returns>Describes the result, beside that of the control.</returns>
     private static Func<string> Play(ClientWorld world)
     {
-        if (world.Seed >= ClusterRun.FirstSeed)
-        {
-            ClusterRun.Play(world);
-            return static () => "";
-        }
-
         if (MixOf(world.Seed) is not { } mix)
         {
-            var contention = new Contention(world);
-            world.Note("note", $"{contention}");
-            world.Play(contention.RunAsync);
-            world.CheckHistory();
+            Action<ClientWorld> play = KindOf(world.Seed) switch
+            {
+                _ when world.Seed >= ClusterRun.FirstSeed => ClusterRun.Play,
+                WorkloadKind.Chains => ChainWriters.Play,
+                _ => Contention.Play,
+            };
+            play(world);
             return static () => "";
         }
 

@@ -54,6 +54,14 @@ internal sealed class Contention
         _clients = new JudgedClient[_random.Between(1, 3)];
     }
 
+    public static void Play(ClientWorld world)
+    {
+        var contention = new Contention(world);
+        world.Note("note", $"{contention}");
+        world.Play(contention.RunAsync);
+        world.CheckHistory();
+    }
+
     public override string ToString() =>
         $"Contention: {_clients.Length} clients, {_keys.Length} registers, {_stores.Length} replicas, " +
         $"{_options.Memory.TotalBytes} bytes of memory, {_options}";

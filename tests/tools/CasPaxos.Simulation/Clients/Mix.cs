@@ -12,6 +12,7 @@ internal enum WorkloadKind
     Overload,
     RandomMix,
     SlowAttempts,
+    Chains,
 }
 
 /// <summary>The load of one silo, and what happens to it. Times are in seconds, and rates in calls a second.</summary>

@@ -1,3 +1,5 @@
+using CasPaxos.Simulation.Clusters;
+
 namespace CasPaxos.Simulation;
 
 /// <summary>Mutants of the continuous backup (rules 46 to 48).</summary>
@@ -6,7 +8,8 @@ internal static class ChainMutants
     private const string Step = "core/ChainStep.cs";
     private const string Folder = "core/ChainFolder.cs";
 
-    public static readonly Mutant[] All =
+    /// <summary>Few seeds have what these need, such as a row that stays on one store. Scripts catch them.</summary>
+    public static readonly Mutant[] Scripted =
     [
         new(
             "chain-trusts-a-lone-row",
@@ -23,56 +26,57 @@ internal static class ChainMutants
         new(
             "chain-passes-an-unread-store",
             "The position of a store advances although it was not read to the end.",
-            new Patch(Step, "Sources.Contains(slot) && _positions", "_positions"))
-        {
-            From = 193,
-        },
+            new Patch(Step, "Sources.Contains(slot) && _positions", "_positions")),
         new(
+            "chain-deletes-a-broken-chain",
+            "The recent files of a broken chain are deleted as soon as there is a new base.",
+            new Patch(Folder, "Files[FindFirstKept(Files, kept, gapMax)].Number", "long.MaxValue")),
+        new(
+            "chain-keeps-an-old-base",
+            "A base stays, with its deleted values, for as long as any kept moment follows it.",
+            new Patch(Folder, "> OverhangOf(kept) ? chain : null", "> TimeSpan.MaxValue ? chain : null")),
+    ];
+
+    public static readonly Mutant[] All =
+    [
+        Of(
             "chain-ignores-a-trimmed-journal",
             "A journal that no longer reaches back counts as one without changes.",
             new Patch(Step, "_lost.Add(configuration.Incarnations[slot]);", "AddToBase(slot, position);")),
-        new(
+        Of(
             "chain-from-one-store",
             "A file is written from fewer stores than a prepare quorum.",
             new Patch(Step, "CutPage.Suffices(configuration, Sources)", "Sources.Count > 0")),
-        new(
+        Of(
             "chain-lets-the-older-file-win",
             "A merge prefers the line of the earlier file.",
             new Patch("core/ChainMerge.cs", "age: -index", "age: index")),
-        new(
+        Of(
             "chain-by-numbers",
             "An increment is laid over the file with the number before, and not over its parent.",
             new Patch(
                 Folder,
                 "id = file.Parent)",
                 "id = file.Parent is null ? null : Restorable.LastOrDefault(one => one.Number < file.Number)?.Id)")),
-        new(
+        Of(
             "chain-counts-an-orphan",
             "A file counts as restorable although its parent is missing.",
             new Patch(
                 Folder, "new Queue<ChainFile>(children[null])", "new Queue<ChainFile>(children[null].Concat(Files))")),
-        new(
+        Of(
             "chain-deletes-by-age",
             "An old file is deleted although a kept moment needs it.",
             new Patch(Folder, " && !needed.Contains(file)", "")),
-        new(
+        Of(
             "chain-trusts-the-clock",
             "A jump of the clock makes all earlier files old.",
             new Patch(Folder, "Math.Clamp(gap.Ticks, 0, gapMax.Ticks)", "gap.Ticks")),
-        new(
+        Of(
             "chain-counts-a-damaged-file",
             "A moment counts as restorable although one of its files has failed its verification.",
             new Patch(Folder, "!file.IsDamaged", "true")),
-        new(
-            "chain-deletes-a-broken-chain",
-            "The recent files of a broken chain are deleted as soon as there is a new base.",
-            new Patch(Folder, "Files[FindFirstKept(Files, kept, gapMax)].Number", "long.MaxValue"))
-        {
-            From = 261,
-        },
-        new(
-            "chain-keeps-an-old-base",
-            "A base stays, with its deleted values, for as long as any kept moment follows it.",
-            new Patch(Folder, "> OverhangOf(kept) ? chain : null", "> TimeSpan.MaxValue ? chain : null")),
     ];
+
+    private static Mutant Of(string name, string sentence, Patch patch) =>
+        new(name, sentence, patch) { From = ChainWriters.FirstSeed };
 }

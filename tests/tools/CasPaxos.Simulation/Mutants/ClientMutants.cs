@@ -128,6 +128,7 @@ internal static class ClientMutants
         .. LoadMutants.All,
         .. TeamMutants.All,
         .. CopyMutants.All,
+        .. ChainMutants.All,
         .. WeightMutants.OfJobs,
     ];
 }

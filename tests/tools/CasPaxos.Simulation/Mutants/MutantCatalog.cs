@@ -7,7 +7,7 @@ internal static class MutantCatalog
     [
         .. AcceptorMutants.All, .. ProposerMutants.All, .. RecordMutants.All, .. SealMutants.All,
         .. CeilingMutants.All, .. ConfigurationMutants.All, .. CoordinationMutants.All,
-        .. LogMutants.All, .. PartMutants.All, .. QueueMutants.All, .. HealingMutants.All, .. ChainMutants.All,
+        .. LogMutants.All, .. PartMutants.All, .. QueueMutants.All, .. HealingMutants.All,
         .. GrowthMutants.All, .. WeightMutants.All, .. EvictionMutants.All, .. DamageMutants.All, .. ClientMutants.All,
     ];
 

@@ -32,7 +32,7 @@ internal static class MutantRunner
             (CoordinationMutants.All, SeedReport.Coordination), (LogMutants.All, SeedReport.Logs),
             (QueueMutants.All, SeedReport.Streams), (PartMutants.All, SeedReport.Parts),
             (HealingMutants.All, SeedReport.Healing),
-            (EvictionMutants.All, SeedReport.Evictions), (ChainMutants.All, SeedReport.Backups),
+            (EvictionMutants.All, SeedReport.Evictions),
             (DamageMutants.All, SeedReport.Damage), (ClientMutants.All, SeedReport.Client),
         ];
         if (Array.Find(features, one => one.Mutants.Contains(mutant)).Report is { } report)

@@ -30,12 +30,17 @@ internal sealed class BackupFile(BackupMode mode) : IDisposable
     public static (ExportHeader Header, RegisterPage Page) Read(byte[] bytes)
     {
         using var reader = new ExportReader(new MemoryStream(bytes));
-        var lines = reader.ReadAll().ToLookup(static line => line.Unreadable is null);
+        return (reader.Header, PageOf(reader.ReadAll()));
+    }
+
+    public static RegisterPage PageOf(IEnumerable<ExportLine> all)
+    {
+        var lines = all.ToLookup(static line => line.Unreadable is null);
         var registers = lines[true].Select(static line => ETag.TryParse(line.Etag, out var etag)
             ? new ListedRegister(new(line.Key!), etag) { Value = line.Value!.Value }
             : throw new InvalidDataException($"{line} has no ETag."));
         var unreadable = lines[false].Select(static line => new UnreadableRegister(new(line.Key!), line.Unreadable!));
-        return (reader.Header, new([.. registers], Next: null) { Unreadable = [.. unreadable] });
+        return new([.. registers], Next: null) { Unreadable = [.. unreadable] };
     }
 
     /// <summary>Returns the writer for a command that begins now.</summary>

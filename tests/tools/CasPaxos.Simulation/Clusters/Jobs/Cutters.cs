@@ -7,14 +7,13 @@ namespace CasPaxos.Simulation.Clusters;
 
 /// <summary>
 /// Processes that take one shipped <see cref="Cut"/> after the other, and read it slowly. Unlike the file of a backup,
-/// a cut names its snapshots, so their holds can be judged too. A continuous backup is built on them.
+/// a cut names its snapshots, so their holds can be judged too.
 /// </summary>
 internal sealed class Cutters(Cluster cluster, StoreEngines engines, ChosenRecords chosen) : IClusterActor
 {
     private readonly SimulationRandom _random = cluster.Random;
     private readonly int _count = cluster.Random.Between(1, 2);
     private readonly MomentJudge _moments = new(cluster.World, chosen);
-    private readonly BackupChain _chain = new();
 
     public override string ToString() => $"{_count} cuts at a time";
 
@@ -37,21 +36,12 @@ internal sealed class Cutters(Cluster cluster, StoreEngines engines, ChosenRecor
 
     private async Task CutAsync(ClusterProcess process)
     {
-        var (began, parent) = (cluster.World.Stamp(), _chain.Files);
-        var journals = cluster.Servers.ToDictionary(static server => server, static server => server.Disk.Journal);
+        var began = cluster.World.Stamp();
         await using var cut = await Cut.TakeAsync(process.Registers, default);
-        var counted = cut.Counted.ToDictionary(
-            static one => one.Slot,
-            one => (ModelSnapshot)EngineOf(cut.Configuration, one.Slot).Snapshots.Find(one.Snapshot));
-        JudgeHolds(cut.Configuration, counted.Values);
-        var stores = counted.Select(one => new ChainedStore(
-            one.Key, journals.GetValueOrDefault(one.Value.Server)?.End ?? 0, one.Value.Held!));
-        if (_chain.Extend(parent, cut.Configuration, [.. stores]) is { } file)
-        {
-            cluster.World.Note("note", $"{process.Name} adds file {_chain.Files} to the chain.");
-            _moments.Judge("a file of a chain", file, began);
-        }
-
+        JudgeHolds(
+            cut.Configuration,
+            [.. cut.Counted.Select(
+                one => (ModelSnapshot)EngineOf(cut.Configuration, one.Slot).Snapshots.Find(one.Snapshot))]);
         var (pages, limit) = (new List<RegisterPage>(), _random.Pick(6, 20, 1000));
         do
         {
@@ -64,6 +54,7 @@ internal sealed class Cutters(Cluster cluster, StoreEngines engines, ChosenRecor
         {
             Unreadable = [.. pages.SelectMany(static page => page.Unreadable)],
         };
+        cluster.World.Note("note", $"{process.Name} has read a whole cut.");
         _moments.Judge("a cut", whole, began);
     }
 

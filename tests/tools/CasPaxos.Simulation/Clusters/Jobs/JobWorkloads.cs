@@ -120,6 +120,17 @@ internal sealed class JobWorkloads
         ]);
     }
 
+    /// <summary>The continuous backup, beside erasures and changes of the members.</summary>
+    public static (Cluster, IClusterActor[]) DrawChains(ClientWorld world)
+    {
+        var jobs = new JobWorkloads(world, world.Random.Pick(3, 3, 3, 4), world.Random.Chance(0.9), isHarsh: true);
+        return jobs.With(
+        [
+            .. jobs.DrawHarshFaults(), .. jobs.Sometimes(new Operators(jobs._cluster, count: 1), 0.3),
+            new ChainWriters(jobs._cluster, jobs._chosen), .. jobs.Sometimes(jobs.NewSweepers(isEager: true), 0.3),
+        ]);
+    }
+
     /// <summary>Most are small, so that several slots matter.</summary>
     public static int[] DrawWeights(SimulationRandom random, int slots) =>
         [.. Enumerable.Range(0, slots).Select(_ => random.Pick(1, 1, 1, 1, 2, 2, 3, 4, Half.WeightMax))];

@@ -83,6 +83,15 @@ internal sealed class ModelSnapshot(StoreEngine engine, long epoch) : IStoreSnap
         }
     }
 
+    public IReadOnlyList<CutRow> Read(IReadOnlyList<RegisterKey> keys) => _hold.IsKept
+        ?
+        [
+            .. from key in keys.Take(engine.DrawPageRows())
+               let row = _saved.GetValueOrDefault(key, Server.Disk.Rows.GetValueOrDefault(key))
+               select new CutRow(key, row?.Accepted ?? default, row?.Value ?? default),
+        ]
+        : throw Server.Refusal("its snapshot has ended.");
+
     public void Dispose()
     {
         _hold.End();

@@ -1,15 +1,25 @@
 using CasPaxos.Copies;
+using CasPaxos.Cuts;
 using CasPaxos.Records;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Copies;
+using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Simulation.Clusters;
 
 /// <summary>A node, as other processes see it.</summary>
-internal sealed class NodeAcceptor(SlotSeat seat, StoreEngine engine) : SnapshotAcceptor(seat, engine), IJournalSource
+internal sealed class NodeAcceptor(SlotSeat seat, StoreEngine engine)
+    : SnapshotAcceptor(seat, engine), IJournalSource, INodeSnapshots
 {
     public IJournaledStore Journal => field ??= new NodeJournal(this);
+
+    public Task<IReadOnlyList<CutRow>> ReadKeysAsync(
+        Guid snapshot, IReadOnlyList<RegisterKey> keys, CancellationToken cancellationToken) => UseAsync(
+        $"{StoreEngine.OfSnapshot}keys",
+        writes: false,
+        () => ((ModelSnapshot)Engine.Snapshots.Find(snapshot)).Read(keys),
+        cancellationToken);
 
     async Task<SlotStatus> IJournalSource.StatusAsync(CancellationToken cancellationToken)
     {
