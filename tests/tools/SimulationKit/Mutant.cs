@@ -1,7 +1,7 @@
 namespace CasPaxos.Simulation;
 
 /// <summary>One replacement in one source file.</summary>
-/// <param name="File">The name of the file, after <c>core/</c>, <c>coordination/</c> or <c>engine/</c>.</param>
+/// <param name="File">The name of the file, after that of its group, such as <c>core/</c>.</param>
 /// <param name="Old">
 /// The text to replace. It must occur exactly once: a mutant that no longer fits the code is an error, not a survivor.
 /// </param>
@@ -30,12 +30,4 @@ internal sealed record Mutant(string Name, string Sentence, params Patch[] Patch
     /// mutant. If the simulator changes, the search finds another seed from there on.
     /// </summary>
     public long From { get; init; }
-
-    /// <summary>True if only seeds can catch it that change the configuration of the cluster.</summary>
-    public bool Reconfigures { get; init; }
-
-    /// <summary>
-    /// True if so few seeds catch it that it has a separate campaign (<c>--mutants --rare</c>).
-    /// </summary>
-    public bool IsRare { get; init; }
 }

@@ -3,7 +3,7 @@ using CasPaxos.Simulation.Clients;
 
 namespace CasPaxos.Simulation.Tests;
 
-/// <summary>The simulation of the shipped register client, and its command.</summary>
+/// <summary>The simulation of the shipped register client.</summary>
 public sealed class ClientTests
 {
     [Fact]
@@ -12,7 +12,7 @@ public sealed class ClientTests
         var results = SeedLoop.Require(ClientRun.Run, first: 1, count: 20);
 
         Assert.Equal(
-            Enum.GetValues<WorkloadKind>().Except([WorkloadKind.SlowAttempts, WorkloadKind.Chains]),
+            Enum.GetValues<WorkloadKind>().Except([WorkloadKind.SlowAttempts, WorkloadKind.Chains, WorkloadKind.Duels]),
             Enumerable.Range(1, 20).Select(static seed => ClientRun.KindOf(seed)).Distinct().Order());
         Assert.All(results, static result => Assert.NotEqual(0, result.Operations));
         Assert.Contains(results, static result => result.Unknown > 0);
@@ -88,57 +88,6 @@ public sealed class ClientTests
         Assert.Contains($"trace {hash:x16}", await other.StandardOutput.ReadToEndAsync(), StringComparison.Ordinal);
     }
 
-    [Fact]
-    public void A_replay_has_the_trace_of_its_seed_and_draws_it()
-    {
-        var page = Path.GetTempFileName();
-        try
-        {
-            var (status, output) = Run("--client", "--seed", "11", "--trace", "--html", page);
-
-            Assert.Equal(0, status);
-            Assert.Contains($"trace {ClientRun.Run(11).TraceHash:x16}", output, StringComparison.Ordinal);
-            Assert.Contains("client 0 -> replica 0: ", output, StringComparison.Ordinal);
-            Assert.Contains("client 0 to replica 0", File.ReadAllText(page), StringComparison.Ordinal);
-        }
-        finally
-        {
-            File.Delete(page);
-        }
-    }
-
-    [Fact]
-    public void A_run_for_a_time_ends_by_itself()
-    {
-        var (status, output) = Run("--client", "--minutes", $"{0.005}");
-
-        Assert.Equal(0, status);
-        Assert.Contains(" seeds from 1, ", output, StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [InlineData("--minutes 1", "with --client")]
-    [InlineData("--client --seed 1 --compare", "without --seed")]
-    [InlineData("--client --minutes 0", "must be a number above 0")]
-    [InlineData("--client --minutes soon", "must be a number above 0")]
-    public void A_wrong_call_says_what_to_do(string arguments, string advice)
-    {
-        var (status, output) = Run(arguments.Split(' '));
-
-        Assert.Equal(1, status);
-        Assert.Contains(advice, output, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    [Trait("Category", "Slow")]
-    public void A_mutant_of_the_library_is_caught_and_replayed()
-    {
-        var (status, output) = Run("--mutant", "slow-spell-is-shed", "--seed", "4");
-
-        Assert.Equal(1, status);
-        Assert.Contains("in the workload SlowSpell, which the stores can serve", output, StringComparison.Ordinal);
-    }
-
     /// <summary>Runs a variant of a seed's overload, and returns its violation.</summary>
     private static string? JudgeOverload(long seed, Func<Mix, Mix> vary)
     {
@@ -148,12 +97,5 @@ public sealed class ClientTests
         new LoadJudge(world, mix, ClientRun.Serve(world, mix, isControl: false))
             .Judge(new(() => ClientRun.Serve(new ClientWorld(seed), mix, isControl: true)));
         return world.Violation;
-    }
-
-    private static (int Status, string Output) Run(params string[] arguments)
-    {
-        using var output = new StringWriter();
-        var status = SimulationCommand.Create().Parse(arguments).Invoke(new() { Output = output, Error = output });
-        return (status, output.ToString());
     }
 }

@@ -46,7 +46,7 @@ public sealed class ClusterTests
     [Trait("Category", "Slow")]
     public void A_mutant_can_break_the_core_and_the_client_together()
     {
-        var result = MutantRunner.Run(MutantCatalog.Find("admitted-despite-lost-mark")!, first: 1);
+        var result = MutantRunner.Run(MutantCatalog.Find("admitted-despite-lost-mark")!);
 
         Assert.Contains("a witness has reported a mark that it lacks", result.CaughtBy, StringComparison.Ordinal);
     }

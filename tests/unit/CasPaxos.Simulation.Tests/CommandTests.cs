@@ -1,90 +1,77 @@
 using CasPaxos.Checker;
+using CasPaxos.Simulation.Clients;
 
 namespace CasPaxos.Simulation.Tests;
 
-public sealed class CommandTests
+public sealed class CommandTests : IDisposable
 {
-    [Fact]
-    public void Seeds_without_a_violation_exit_with_0_and_print_what_was_run()
-    {
-        var (exit, output) = Run("--seeds", "20", "--first", "5");
+    private readonly string _file = Path.GetTempFileName();
 
-        Assert.Equal(0, exit);
-        Assert.StartsWith("20 seeds in ", output, StringComparison.Ordinal);
-        Assert.Contains("faults injected", output, StringComparison.Ordinal);
-        Assert.Contains(" 0 violations", output, StringComparison.Ordinal);
-    }
+    public void Dispose() => File.Delete(_file);
 
     [Fact]
-    public void A_replay_prints_the_trace_and_exits_with_0()
+    public void A_replay_has_the_trace_of_its_seed_and_draws_it_into_one_file()
     {
-        var (exit, output) = Run("--seed", "7", "--trace");
+        var (status, output) = Run("--seed", "11", "--trace", "--html", _file);
 
-        Assert.Equal(0, exit);
-        Assert.Contains("scenario: slots", output, StringComparison.Ordinal);
-        Assert.Contains(SeedRunner.NoViolation, output, StringComparison.Ordinal);
+        Assert.Equal(0, status);
+        Assert.Contains($"trace {ClientRun.Run(11).TraceHash:x16}", output, StringComparison.Ordinal);
+        Assert.Contains("client 0 -> replica 0: ", output, StringComparison.Ordinal);
+        Assert.Matches("(?s)No violation.+client 0 to replica 0", File.ReadAllText(_file));
+        Assert.DoesNotMatch("src=|<link|<script|class=\"violation\"", File.ReadAllText(_file));
     }
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void A_mutant_that_is_caught_exits_with_0_and_its_replay_with_1()
+    public void A_mutant_that_is_caught_exits_with_0_and_its_replay_marks_the_violation()
     {
-        var (caught, table) = Run("--mutant", "promise-hides-value");
+        var (caught, table) = Run("--mutant", "accept-quorum-one-short");
         var seed = table.Split('\n')[1].Split(' ', StringSplitOptions.RemoveEmptyEntries)[1];
-        var (replayed, words) = Run("--mutant", "promise-hides-value", "--seed", seed);
+        var (replayed, _) = Run("--mutant", "accept-quorum-one-short", "--seed", seed, "--html", _file);
 
-        Assert.Equal(0, caught);
-        Assert.Contains("1 caught, 0 survived", table, StringComparison.Ordinal);
-        Assert.True(replayed == 1, words);
-    }
-
-    [Theory]
-    [InlineData("--seeds", "0")]
-    [InlineData("--mutant", "no-such-mutant")]
-    [InlineData("--no-such-option", "1")]
-    public void What_is_not_understood_exits_with_1(string option, string value)
-    {
-        var (exit, _) = Run(option, value);
-
-        Assert.NotEqual(0, exit);
-    }
-
-    [Fact]
-    public void Help_names_every_option()
-    {
-        var (exit, output) = Run("--help");
-
-        Assert.Equal(0, exit);
-        Assert.All(
-            ["--seeds", "--first", "--seed", "--trace", "--mutants", "--mutant", "--export"],
-            option => Assert.Contains(option, output, StringComparison.Ordinal));
+        Assert.Equal((0, 1), (caught, replayed));
+        Assert.Matches("(?s)Violation\\..+<pre.+<details open>.+id=\"violation\"", File.ReadAllText(_file));
     }
 
     [Fact]
     public void An_exported_history_is_read_and_judged_by_the_checker()
     {
-        var path = Path.Combine(Path.GetTempPath(), Path.GetRandomFileName());
-        try
-        {
-            var (exit, _) = Run("--seeds", "20", "--export", path);
+        var (status, _) = Run("--first", $"{Duels.FirstSeed}", "--seeds", "3", "--export", _file);
 
-            using var reader = new StreamReader(path);
-            var history = History.Read(reader);
-
-            Assert.Equal(0, exit);
-            Assert.True(history.Count > 400);
-            Assert.IsType<CheckResult.Linearizable>(LinearizabilityChecker.Check(history));
-        }
-        finally
-        {
-            File.Delete(path);
-        }
+        using var reader = new StreamReader(_file);
+        var history = History.Read(reader);
+        Assert.Equal((0, 450), (status, history.Count));
+        Assert.IsType<CheckResult.Linearizable>(LinearizabilityChecker.Check(history));
     }
 
-    private static (int Exit, string Output) Run(params string[] arguments)
+    [Fact]
+    public void A_run_for_a_time_ends_by_itself()
+    {
+        var (status, output) = Run("--first", $"{Duels.FirstSeed}", "--minutes", $"{0.001}");
+
+        Assert.Equal(0, status);
+        Assert.Contains(" 0 violations", output, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("--logs --minutes 1", "with --client")]
+    [InlineData("--seed 1 --compare", "without --seed")]
+    [InlineData("--html page", "with --seed")]
+    [InlineData("--seeds 0", "must be a number above 0")]
+    [InlineData("--minutes soon", "must be a number above 0")]
+    [InlineData("--mutant no-such-mutant", "There are: ")]
+    public void A_wrong_call_says_what_to_do(string arguments, string advice)
+    {
+        var (status, output) = Run(arguments.Split(' '));
+
+        Assert.Equal(1, status);
+        Assert.Contains(advice, output, StringComparison.Ordinal);
+    }
+
+    private static (int Status, string Output) Run(params string[] arguments)
     {
         using var output = new StringWriter();
-        var exit = SimulationCommand.Create().Parse(arguments).Invoke(new() { Output = output, Error = output });
-        return (exit, output.ToString());
+        var status = SimulationCommand.Create().Parse(arguments).Invoke(new() { Output = output, Error = output });
+        return (status, output.ToString());
     }
 }

@@ -3,11 +3,10 @@ namespace CasPaxos.Simulation.Tests;
 public sealed class MutantTests
 {
     [Fact]
-    public void There_are_at_least_eighteen_mutants_each_with_a_name_of_its_own()
+    public void Each_mutant_has_a_name_of_its_own_and_a_sentence()
     {
         var names = MutantCatalog.All.Select(mutant => mutant.Name).ToList();
 
-        Assert.True(names.Count >= 18);
         Assert.Equal(names.Count, names.Distinct().Count());
         Assert.All(MutantCatalog.All, mutant => Assert.EndsWith(".", mutant.Sentence, StringComparison.Ordinal));
     }
@@ -36,7 +35,7 @@ public sealed class MutantTests
         var stale = new Mutant(
             "stale", "Changes code that is not there.", new Patch("core/Acceptor.cs", "no such text", ""));
 
-        var failure = Assert.Throws<InvalidOperationException>(() => MutantRunner.Run(stale, first: 1));
+        var failure = Assert.Throws<InvalidOperationException>(() => MutantRunner.Run(stale));
 
         Assert.Contains("the mutant must follow", failure.Message, StringComparison.Ordinal);
     }
@@ -49,34 +48,13 @@ public sealed class MutantTests
         Assert.Throws<InvalidOperationException>(() => MutantCompiler.Apply(vague));
     }
 
-    [Theory]
-    [Trait("Category", "Slow")]
-    [InlineData("accept-quorum-one-short")]
-    [InlineData("silence-is-harmless")]
-    public void A_mutant_is_caught_by_the_checker_and_replayed(string name)
-    {
-        var mutant = MutantCatalog.Find(name)!;
-
-        var result = MutantRunner.Run(mutant, first: 1);
-        var words = MutantRunner.Explain(mutant, result.Seed!.Value);
-
-        Assert.Equal("checker", result.CaughtBy);
-        Assert.Contains("The checker:", words, StringComparison.Ordinal);
-        Assert.Contains("The messages around it", words, StringComparison.Ordinal);
-    }
-
-    /// <summary>A patch that only selects valid quorums causes no violation. The broken rule beside it does.</summary>
+    /// <summary>Otherwise a script that always fails here would catch every mutant.</summary>
     [Fact]
     [Trait("Category", "Slow")]
     public void A_mutant_that_breaks_nothing_survives()
     {
-        var broken = MutantCatalog.Find("listed-by-a-prepare-quorum")!;
-        var harmless = new Mutant("harmless", "Selects small prepare quorums.", broken.Patches[^1]);
-        var campaign = MutantLoader.Load(harmless).GetType(typeof(Campaign).FullName!)!;
-        var entry = campaign.GetMethod(nameof(Campaign.FindViolation))!;
+        var harmless = new Mutant("harmless", "Changes a comment.", new Patch("core/Acceptor.cs", "Fence first", ""));
 
-        var found = (string[])entry.Invoke(null, [broken.From, 200, 0, false])!;
-
-        Assert.Empty(found);
+        Assert.Null(MutantRunner.Run(harmless).CaughtBy);
     }
 }

@@ -20,6 +20,6 @@ public sealed class OperatorTests
     private static void Run(long first, int count)
     {
         using var output = new StringWriter();
-        Assert.True(SeedReport.Streams.Run(first, count, output) == 0, output.ToString());
+        Assert.True(Feature.Streams.Run(first, count, output) == 0, output.ToString());
     }
 }

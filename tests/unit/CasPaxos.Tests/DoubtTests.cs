@@ -46,6 +46,20 @@ public sealed class DoubtTests
         Assert.NotNull(pending.InDoubtSince);
     }
 
+    [Fact]
+    public void Doubt_stays_where_the_record_has_a_fingerprint_of_the_operation()
+    {
+        var pending = InDoubt(new(Op(1), Append("y")), since: 3);
+        var recent = new RecentOperations(Agreed.Recent.Ids, Agreed.Recent.Rounds)
+        {
+            Fingerprints = [Op(1).Fingerprint],
+        };
+
+        pending.ResolveDoubt(B(7), Agreed with { Recent = recent });
+
+        Assert.NotNull(pending.InDoubtSince);
+    }
+
     // The accepts of its earlier tries have ballots that this proposer does not know.
     [Fact]
     public void The_doubt_of_a_retry_stays()

@@ -59,6 +59,24 @@ public sealed class FinalizationTests
         Assert.Equal("created", cluster.Read());
     }
 
+    // The tombstone that has finalized the deletion is erased, so only the version floor can stop the first try.
+    [Fact]
+    public void A_deletion_that_a_paused_silo_holds_is_not_applied_after_its_finalization_was_erased()
+    {
+        var cluster = new Cluster();
+        var since = cluster.WriteAndDelete().Core.Position!.Value;
+        var paused = cluster.Proposer();
+        var operation = paused.Operation(new Change.Delete(null));
+        paused.Submit(operation with { FirstPosition = since });
+
+        Assert.True(IsFinal(cluster.Proposer(counter: 10).Do(operation with { RetryPosition = since })));
+        Assert.Equal(ErasureResult.Erased, cluster.Eraser(counter: 100).Erase());
+        cluster.Proposer(counter: 200).Do(Put("created"));
+        paused.Run();
+
+        Assert.Equal("created", cluster.Read());
+    }
+
     [Fact]
     public void A_retry_of_what_is_finalized_is_told_the_same_though_it_would_fit_now()
     {

@@ -27,6 +27,36 @@ public sealed class SealedReadTests
     }
 
     [Fact]
+    public void A_value_that_only_the_last_slot_reports_is_chosen_before_it_is_answered()
+    {
+        _cluster.Proposer().Do(Put("old"));
+        _cluster.AcceptAt([0], Encoded("dead owner's", version: 2, ids: [700]), counter: 500);
+        var heir = _cluster.Proposer(counter: 1_000);
+        var ticket = heir.Submit(Seal);
+
+        heir.Exchange(1, 2, 0);
+        heir.Run();
+
+        Assert.Equal("dead owner's", Show(heir.Answer(ticket)));
+        Assert.Equal("dead owner's", Show(_cluster.Proposer(counter: 2_000).DoThrough(new Change.Read(), 1, 2)));
+    }
+
+    [Fact]
+    public void A_sealed_read_still_prepares_if_an_outdated_record_made_it_begin_with_a_read()
+    {
+        _cluster.Stop(2);
+        var (heir, other) = (_cluster.Proposer(), _cluster.Proposer(counter: 100));
+        heir.Do(Put("old"));
+        other.Do(Put("new"));
+        heir.Submit(heir.Operation(Seal) with { FirstPosition = other.Core.Position });
+        Assert.IsType<AcceptorRequest.Read>(heir.Asking);
+
+        heir.Exchange(0, 1);
+
+        Assert.IsType<AcceptorRequest.Prepare>(heir.Asking);
+    }
+
+    [Fact]
     public void An_agreed_read_gives_no_such_promise()
     {
         _cluster.Proposer().Do(Put("old"));

@@ -12,6 +12,15 @@ public sealed class WeightTests
     private static readonly Dictionary<int, string> TwoZones = new() { [0] = "a", [1] = "a", [2] = "b", [3] = "b" };
 
     [Fact]
+    public void The_promises_of_most_slots_are_no_quorum_without_most_votes()
+    {
+        var configuration = Cluster(1, 3, 1);
+
+        Assert.False(configuration.IsPrepareQuorum(SlotSet.Of([0, 2])));
+        Assert.True(configuration.IsPrepareQuorum(SlotSet.Of([1])));
+    }
+
+    [Fact]
     public void Every_answer_of_a_half_follows_from_the_sums_of_its_weights()
     {
         for (var seed = 0; seed < 200; seed++)

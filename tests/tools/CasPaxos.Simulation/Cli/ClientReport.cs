@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using CasPaxos.Checker;
 using CasPaxos.Simulation.Clients;
 
 namespace CasPaxos.Simulation;
@@ -6,7 +7,7 @@ namespace CasPaxos.Simulation;
 /// <summary>Runs, replays and compares the seeds of the shipped register client.</summary>
 internal static class ClientReport
 {
-    private const string Command = "dotnet run -c Release --project tests/tools/CasPaxos.Simulation -- --client";
+    private const string Command = "dotnet run -c Release --project tests/tools/CasPaxos.Simulation --";
 
     /// <summary>A load has thousands of registers. A page shows the first few, and that of the violation.</summary>
     private const int DrawnRegisters = 12;
@@ -14,15 +15,18 @@ internal static class ClientReport
     /// <summary>Runs seeds, and prints each failing one at once. The exit code is 1 if there is one.</summary>
     /// <param name="first">The first seed.</param>
     /// <param name="count">The most seeds, without those of clusters that run beside them.</param>
-    /// <param name="duration">No further seed begins after so long.</param>
+    /// <param name="minutes">No further seed begins after so long.</param>
+    /// <param name="export">Gets all histories; null for none.</param>
     /// <param name="output">Gets the report.</param>
-    public static int Run(long first, long count, TimeSpan duration, TextWriter output)
+    public static int Run(long first, long count, double minutes, FileInfo? export, TextWriter output)
     {
+        using var file = export?.CreateText();
         var (clock, gate) = (Stopwatch.StartNew(), new Lock());
         var (taken, seeds, operations, unknown, violations, hash) = (0L, 0L, 0L, 0L, 0L, 0UL);
         Parallel.For(0, Environment.ProcessorCount, _ =>
         {
-            while (clock.Elapsed < duration && Interlocked.Increment(ref taken) is var number && number <= count)
+            while (clock.Elapsed.TotalMinutes < minutes
+                && Interlocked.Increment(ref taken) is var number && number <= count)
             {
                 Array.ForEach(ClientRun.WithClusters(first + number - 1), RunSeed);
             }
@@ -34,9 +38,12 @@ internal static class ClientReport
 
         void RunSeed(long seed)
         {
-            var result = ClientRun.Run(seed);
+            var world = new ClientWorld(seed);
+            var result = ClientRun.Run(world);
             lock (gate)
             {
+                // Registers of different seeds are different registers, so the seed becomes part of the key.
+                world.History.ForEach(one => file?.WriteLine(History.Format(one with { Key = $"{seed}/{one.Key}" })));
                 seeds++;
                 operations += result.Operations;
                 unknown += result.Unknown;
@@ -64,11 +71,11 @@ internal static class ClientReport
             output.WriteLine($"{TimeSpan.FromTicks(time).TotalSeconds,10:0.0000}  {lanes}{text}");
         }
 
-        output.WriteLine($"seed {seed}: {violation ?? SeedRunner.NoViolation}");
+        output.WriteLine($"seed {seed}: {violation ?? "no violation"}");
         if (page is not null)
         {
             var drawn = Array.FindAll(lines, line => line.Register < DrawnRegisters || line.Register == culprit);
-            HtmlReport.Write(seed, mutant, (violation, culprit, drawn), page, output);
+            HtmlReport.Write(seed, mutant, (violation, culprit, drawn), page);
         }
 
         return violation is null ? 0 : 1;

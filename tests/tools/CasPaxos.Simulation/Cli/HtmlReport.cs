@@ -1,3 +1,6 @@
+global using Drawing = (
+    string? Violation, int Culprit,
+    (long Time, int Register, string Kind, string Text, string? From, string? To)[] Lines);
 using CasPaxos.Orleans.Web;
 using static CasPaxos.Orleans.Web.Html;
 
@@ -6,12 +9,8 @@ namespace CasPaxos.Simulation;
 /// <summary>Draws a seed as one file, with a sequence diagram for each register.</summary>
 internal static class HtmlReport
 {
-    /// <summary>Runs a seed, and writes its page. The exit code is 1 if the seed has a violation.</summary>
-    public static int Write(long seed, Mutant? mutant, FileInfo file, TextWriter output) =>
-        Write(seed, mutant, mutant is null ? Campaign.Draw(seed) : MutantRunner.Draw(mutant, seed), file, output);
-
     /// <summary>Writes the page of a seed that has run.</summary>
-    public static int Write(long seed, Mutant? mutant, Drawing drawing, FileInfo file, TextWriter output)
+    public static void Write(long seed, Mutant? mutant, Drawing drawing, FileInfo file)
     {
         var (violation, culprit, lines) = drawing;
         var diagrams = lines.Select(static line => line.Register).Where(static one => one >= 0).Distinct()
@@ -26,8 +25,8 @@ internal static class HtmlReport
             """);
         var body = H($"""
             <title>Seed {seed}</title></head><body><main><h1>Seed {seed}</h1>{verdict}
-            <p class="hint">{lines[0].Text}</p><p>Messages are drawn when they arrive or are lost. ◆ marks a point of
-            linearization, and ✕ a fault. Shaded rows with ✕ belong to the violation.</p>{diagrams}</main></body></html>
+            <p class="hint">{lines[0].Text}</p><p>Messages are drawn when they arrive or are lost. ✕ marks a fault.
+            Shaded rows with ✕ belong to the violation.</p>{diagrams}</main></body></html>
             """);
         using var style = new StreamReader(typeof(HtmlReport).Assembly.GetManifestResourceStream("console.css")!);
         var marked = string.Join("""id="violation" class="violation">""", $"{body}".Split("""class="violation">""", 2));
@@ -36,8 +35,6 @@ internal static class HtmlReport
             <meta name="viewport" content="width=device-width, initial-scale=1">
             <style>{style.ReadToEnd()}</style>{marked}
             """);
-        output.WriteLine($"seed {seed}: {(violation is null ? SeedRunner.NoViolation : "violation")}; see {file}");
-        return violation is null ? 0 : 1;
     }
 
     private static Html Draw(int register, bool isOpen, List<Step> steps)

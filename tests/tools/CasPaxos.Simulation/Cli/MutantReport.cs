@@ -4,11 +4,11 @@ using System.Globalization;
 
 namespace CasPaxos.Simulation;
 
-/// <summary>Runs mutants, and prints which seed has caught each of them as soon as it is known.</summary>
+/// <summary>Runs mutants, and prints what has caught each of them as soon as it is known.</summary>
 internal static class MutantReport
 {
     /// <summary>Runs mutants. The exit code is 1 if one survives.</summary>
-    public static int Run(IReadOnlyList<Mutant> mutants, long first, TextWriter output)
+    public static int Run(IReadOnlyList<Mutant> mutants, long? first, TextWriter output)
     {
         var clock = Stopwatch.StartNew();
         foreach (var mutant in mutants)
@@ -16,20 +16,21 @@ internal static class MutantReport
             MutantCompiler.Apply(mutant); // A mutant that does not fit the code must fail now, and not after minutes.
         }
 
-        output.WriteLine($"{"mutant",-44}{"seed",12}{"seeds",8}{"seconds",9}  caught by");
+        output.WriteLine($"{"mutant",-44}{"seed",12}{"seconds",9}  caught by");
         var survivors = 0;
 
         // Neighbours in the list take similar times, so a thread takes one at a time, and not a range of slow ones.
         var results = Partitioner.Create(mutants, EnumerablePartitionerOptions.NoBuffering).AsParallel()
             .WithMergeOptions(ParallelMergeOptions.NotBuffered)
-            .Select(mutant => MutantRunner.Run(mutant, first, prefersChecker: mutants.Count == 1));
+            .Select(mutant => MutantRunner.Run(mutant, first));
         foreach (var result in results)
         {
             var seed = result.Seed?.ToString(CultureInfo.InvariantCulture) ?? "-";
-            survivors += result.Seed is null ? 1 : 0;
-            output.Write($"{result.Mutant.Name,-44}{seed,12}{result.Seeds,8}");
-            output.WriteLine(string.Create(
-                CultureInfo.InvariantCulture, $"{result.Elapsed.TotalSeconds,9:F1}  {result.CaughtBy}"));
+            survivors += result.CaughtBy is null ? 1 : 0;
+            output.Write($"{result.Mutant.Name,-44}{seed,12}");
+            var verdict = result.CaughtBy?.Split('\n')[0] ?? "survived";
+            output.WriteLine(
+                string.Create(CultureInfo.InvariantCulture, $"{result.Elapsed.TotalSeconds,9:F1}  {verdict}"));
         }
 
         output.WriteLine();

@@ -6,254 +6,104 @@ namespace CasPaxos.Simulation;
 /// <summary>The command line.</summary>
 internal static class SimulationCommand
 {
-    private static readonly Option<long> Seeds = new("--seeds")
-    {
-        Description = "How many seeds to run.",
-        DefaultValueFactory = static _ => 1000,
-    };
+    private static readonly Option<long?> Seeds = New<long?>("--seeds", "How many seeds to run. Default: 1000.");
+    private static readonly Option<long?> First = New<long?>("--first", "The first seed. Default: 1.");
+    private static readonly Option<long?> Seed = New<long?>("--seed", "Replay this one seed.");
+    private static readonly Option<bool> Trace = New<bool>("--trace", "With --seed: print every message.");
+    private static readonly Option<FileInfo?> Html = New<FileInfo?>("--html", "With --seed: draw it into this file.");
+    private static readonly Option<double?> Minutes = New<double?>("--minutes", "Run seeds for so long.");
+    private static readonly Option<bool> Mutants = New<bool>("--mutants", "Run the mutants, and print what catches each.");
+    private static readonly Option<string?> Mutant = New<string?>("--mutant", "Run one mutant. Also with --seed.");
+    private static readonly Option<bool> Model = New<bool>("--model", "Explore all executions of small scenarios.");
+    private static readonly Option<bool> Deep = New<bool>("--deep", "With --model: go deeper, for about 10 minutes.");
 
-    private static readonly Option<long> First = new("--first")
-    {
-        Description = "The first seed.",
-        DefaultValueFactory = static _ => 1,
-    };
+    private static readonly Option<FileInfo?> Export =
+        New<FileInfo?>("--export", "Write all histories as JSON lines to this file, in the checker's format.");
 
-    private static readonly Option<long?> Seed = new("--seed") { Description = "Replay this one seed." };
+    private static readonly Option<bool> Compare =
+        New<bool>("--compare", "Print what the loads get from admission, and from first come, first served.");
 
-    private static readonly Option<bool> Trace = new("--trace") { Description = "With --seed: print every message." };
-
-    private static readonly Option<FileInfo?> Html = new("--html")
-    {
-        Description = "With --seed: draw its messages, faults and points of linearization into this file.",
-    };
-
-    private static readonly Option<bool> Mutants = new("--mutants")
-    {
-        Description = "Break the protocol in every known way, and look for a seed that catches the fault.",
-    };
-
-    private static readonly Option<bool> Rare = new("--rare")
-    {
-        Description = "With --mutants: run only the mutants that few seeds catch. This may take an hour.",
-    };
-
-    private static readonly Option<bool> Sample = new("--sample")
-    {
-        Description = "With --mutants: run only one mutant.",
-    };
-
-    private static readonly Option<string?> Mutant = new("--mutant")
-    {
-        Description = "Run one mutant by name: with --seed this seed, otherwise seeds until one catches it.",
-    };
-
-    private static readonly Option<bool> Model = new("--model")
-    {
-        Description = "Instead of seeds, explore all executions of a few small scenarios. Also with mutants.",
-    };
-
-    private static readonly Option<bool> Deep = new("--deep")
-    {
-        Description = "With --model: explore longer executions. This takes about 10 minutes.",
-    };
-
-    private static readonly Option<FileInfo?> Export = new("--export")
-    {
-        Description = "Write all histories as JSON lines to this file, in the checker's format.",
-    };
-
-    private static readonly Option<bool> Coordination = new("--coordination")
-    {
-        Description = "Simulate locks and watches, with clocks that drift and stop. Also with --seed and --mutants.",
-    };
-
-    private static readonly Option<bool> Logs = new("--logs")
-    {
-        Description = "Simulate logs, with lost answers, trims and restores. Also with --seed and --mutants.",
-    };
-
-    private static readonly Option<bool> Parts = new("--parts")
-    {
-        Description = "Simulate large values and the collector of parts. Also with --seed and --mutants.",
-    };
-
-    private static readonly Option<bool> Streams = new("--streams")
-    {
-        Description = "Simulate streams, with outages, imports and broken consumers. Also with --seed and --mutants.",
-    };
-
-    private static readonly Option<bool> Healing = new("--healing")
-    {
-        Description = "Simulate a cluster that replaces lost nodes by itself. Also with --seed and --mutants.",
-    };
-
-    private static readonly Option<bool> Evictions = new("--evictions")
-    {
-        Description = "Simulate the guard that decides about evictions of silos. Also with --seed and --mutants.",
-    };
-
-    private static readonly Option<bool> Damage = new("--damage")
-    {
-        Description = "Simulate attempts on a register with several damaged copies. Also with --seed and --mutants.",
-    };
-
-    private static readonly Option<bool> Growth = new("--growth")
-    {
-        Description = "Simulate the planner of a cluster of 100 to 300 nodes. Also with --seed and --mutants.",
-    };
-
-    private static readonly Option<bool> Client = new("--client")
-    {
-        Description = "Simulate the shipped register client over modelled stores. Also with --seed and --mutants.",
-    };
-
-    private static readonly Option<double?> Minutes = new("--minutes")
-    {
-        Description = "With --client: run seeds for so long.",
-    };
-
-    private static readonly Option<bool> Compare = new("--compare")
-    {
-        Description = "With --client: print what the loads get from admission, and from first come, first served.",
-    };
+    private static readonly (Option<bool> Option, Feature Feature)[] Features =
+        Array.ConvertAll(Feature.All, static one => (New<bool>(one.Option, $"Simulate {one.Subject}."), one));
 
     public static RootCommand Create()
     {
         var command = new RootCommand(
-            "Runs the protocol in a simulated cluster with faults, one deterministic run for each seed. Every "
-            + "history is checked for linearizability. Exits with 1 on any violation, and prints how to replay "
-            + "the seed.")
+            "Runs the shipped code in a simulated cluster with faults, one deterministic run for each seed. Exits with "
+            + "1 on any violation, and prints how to replay the seed.")
         {
-            Seeds, First, Seed, Trace, Html, Mutants, Rare, Sample, Mutant, Model, Deep, Export, Coordination, Logs,
-            Parts, Streams, Healing, Evictions, Damage, Growth, Client, Minutes, Compare,
+            Seeds, First, Seed, Trace, Html, Export, Minutes, Compare, Mutants, Mutant, Model, Deep,
         };
-        command.Validators.Add(static result =>
-        {
-            if (result.GetResult(Seeds) is { Implicit: false } seeds && seeds.GetValueOrDefault<long>() < 1)
-            {
-                result.AddError("--seeds must be 1 or more.");
-            }
-
-            if (result.GetResult(Html) is not null
-                && (result.GetResult(Seed) is null || result.GetValue(Coordination) || result.GetValue(Logs)
-                    || result.GetValue(Streams) || result.GetValue(Healing)
-                    || result.GetValue(Evictions) || result.GetValue(Growth)
-                    || result.GetValue(Damage)))
-            {
-                result.AddError(
-                    "--html draws one seed of the protocol. Use it with --seed, without --coordination, --logs, " +
-                    "--streams, --healing, --evictions, --damage and --growth.");
-            }
-
-            if (result.GetValue(Sample) && (!result.GetValue(Mutants) || result.GetValue(Rare)
-                || result.GetValue(Model) || result.GetValue(Coordination)))
-            {
-                result.AddError("Use --sample with --mutants, and without --rare, --model and --coordination.");
-            }
-
-            if (result.GetValue(Mutant) is { } name && MutantCatalog.Find(name) is null)
-            {
-                var names = string.Join(", ", MutantCatalog.All.Select(mutant => mutant.Name));
-                result.AddError($"There is no mutant '{name}'. There are: {names}.");
-            }
-        });
-        command.Validators.Add(ValidateClient);
+        Array.ForEach(Features, one => command.Add(one.Option));
+        command.Validators.Add(Validate);
         command.SetAction(static result => Run(result, result.InvocationConfiguration.Output));
         return command;
     }
 
-    private static void ValidateClient(CommandResult result)
+    private static Option<T> New<T>(string name, string description) => new(name) { Description = description };
+
+    private static void Validate(CommandResult result)
     {
-        var isOfSeeds = result.GetValue(Client) && result.GetResult(Seed) is null && !result.GetValue(Mutants)
-            && result.GetResult(Mutant) is null;
-        if ((result.GetResult(Minutes) is not null ? 1 : 0) + (result.GetValue(Compare) ? 1 : 0) > (isOfSeeds ? 1 : 0))
+        var isOfLibrary = !Features.Any(one => one.Feature != Feature.Client && Has(one.Option)) && !Has(Model);
+        if (Has(Html) && !(Has(Seed) && isOfLibrary))
         {
-            result.AddError("Use either --minutes or --compare, with --client, and without --seed and mutants.");
+            result.AddError("--html draws one seed of the library. Use it with --seed, and without another simulation.");
         }
 
-        if (result.GetResult(Minutes) is { Tokens: [var token] }
-            && !(double.TryParse(token.Value, provider: null, out var minutes) && minutes is > 0 and <= 100_000))
+        if ((Has(Minutes) || Has(Compare) || Has(Export))
+            && (!isOfLibrary || Has(Seed) || Has(Mutants) || Has(Mutant) || (Has(Compare) && Has(Minutes))))
         {
-            result.AddError($"--minutes is '{token.Value}', but must be a number above 0, and at most 100000.");
-        }
-    }
-
-    private static int RunClient(ParseResult result, Mutant? mutant, TextWriter output)
-    {
-        var (first, count) = (result.GetValue(First), result.GetValue(Seeds));
-        if (result.GetValue(Seed) is { } seed)
-        {
-            return ClientReport.Replay(seed, mutant, result.GetValue(Trace), result.GetValue(Html), output);
+            result.AddError("Use --export and either --minutes or --compare with --client, without --seed and mutants.");
         }
 
-        if (result.GetValue(Minutes) is { } minutes)
+        RequireRange(Seeds, most: int.MaxValue);
+        RequireRange(Minutes, most: 100_000);
+        if (result.GetValue(Mutant) is { } name && MutantCatalog.Find(name) is null)
         {
-            var most = result.GetResult(Seeds) is { Implicit: false } ? count : long.MaxValue;
-            return ClientReport.Run(first, most, TimeSpan.FromMinutes(minutes), output);
+            var names = string.Join(", ", MutantCatalog.All.Select(mutant => mutant.Name));
+            result.AddError($"There is no mutant '{name}'. There are: {names}.");
         }
 
-        return mutant is not null || result.GetValue(Mutants)
-            ? MutantReport.Run(mutant is null ? ClientMutants.All : [mutant], first, output)
-            : result.GetValue(Compare) ? ClientReport.Compare(first, count, output)
-            : ClientReport.Run(first, count, TimeSpan.MaxValue, output);
+        bool Has(Option option) => result.GetResult(option) is { Implicit: false };
+
+        void RequireRange(Option option, int most)
+        {
+            if (result.GetResult(option) is { Tokens: [var token] }
+                && !(double.TryParse(token.Value, provider: null, out var number) && number > 0 && number <= most))
+            {
+                result.AddError($"{option.Name} is '{token.Value}', but must be a number above 0, and at most {most}.");
+            }
+        }
     }
 
     private static int Run(ParseResult result, TextWriter output)
     {
-        var first = result.GetValue(First);
         var mutant = result.GetValue(Mutant) is { } name ? MutantCatalog.Find(name) : null;
-        if (mutant is null ? result.GetValue(Client) : ClientMutants.All.Contains(mutant) && !result.GetValue(Model))
-        {
-            return RunClient(result, mutant, output);
-        }
-
-        (Option<bool> Option, Mutant[] Mutants, Func<long, long, TextWriter, int> Run)[] layers =
-        [
-            (Coordination, CoordinationMutants.All, SeedReport.Coordination.Run),
-            (Logs, LogMutants.All, SeedReport.Logs.Run),
-            (Parts, PartMutants.All, SeedReport.Parts.Run),
-            (Streams, QueueMutants.All, SeedReport.Streams.Run),
-            (Healing, HealingMutants.All, SeedReport.Healing.Run),
-            (Evictions, EvictionMutants.All, SeedReport.Evictions.Run),
-            (Damage, DamageMutants.All, SeedReport.Damage.Run),
-            (Growth, GrowthMutants.All, GrowthReport.Run),
-        ];
-        if (Array.Find(layers, one => result.GetValue(one.Option) || one.Mutants.Contains(mutant))
-            is { Option: not null } layer)
-        {
-            (first, var count) = result.GetValue(Seed) is { } only ? (only, 1) : (first, result.GetValue(Seeds));
-            return mutant is null && !result.GetValue(Mutants)
-                ? layer.Run(first, count, output)
-                : MutantReport.Run(mutant is null ? layer.Mutants : [mutant], first, output);
-        }
-
+        var chosen = mutant is null ? Array.Find(Features, one => result.GetValue(one.Option)).Feature : Feature.Of(mutant);
+        var (feature, seed) = (chosen ?? Feature.Client, result.GetValue(Seed));
+        var hasMutants = mutant is not null || result.GetValue(Mutants);
         if (result.GetValue(Model))
         {
-            return result.GetValue(Mutants) || mutant is not null
-                ? ModelReport.RunMutants(mutant, output)
-                : ModelReport.Run(result.GetValue(Deep), output);
+            return hasMutants ? ModelReport.RunMutants(mutant, output) : ModelReport.Run(result.GetValue(Deep), output);
         }
 
-        if (result.GetValue(Sample))
+        if (seed is { } only && feature == Feature.Client)
         {
-            return MutantReport.Run(MutantCatalog.Sample, first, output);
+            return ClientReport.Replay(only, mutant, result.GetValue(Trace), result.GetValue(Html), output);
         }
 
-        if (result.GetValue(Mutants))
+        if (hasMutants)
         {
-            var isRare = result.GetValue(Rare);
-            return MutantReport.Run([.. MutantCatalog.All.Where(one => one.IsRare == isRare)], first, output);
+            var mutants = mutant is null ? chosen?.Mutants ?? MutantCatalog.All : [mutant];
+            return MutantReport.Run(mutants, seed ?? result.GetValue(First), output);
         }
 
-        if (result.GetValue(Seed) is { } seed)
-        {
-            return result.GetValue(Html) is { } file
-                ? HtmlReport.Write(seed, mutant, file, output)
-                : Replay.Run(seed, mutant, result.GetValue(Trace), output);
-        }
-
-        return mutant is not null
-            ? MutantReport.Run([mutant], first, output)
-            : CampaignReport.Run(first, result.GetValue(Seeds), result.GetValue(Export), output);
+        var first = seed ?? result.GetValue(First) ?? 1;
+        var minutes = result.GetValue(Minutes);
+        var count = seed is not null ? 1 : result.GetValue(Seeds) ?? (minutes is null ? 1000 : long.MaxValue);
+        return feature == Feature.Growth ? GrowthReport.Run(first, count, output)
+            : feature != Feature.Client ? feature.Run(first, count, output)
+            : result.GetValue(Compare) ? ClientReport.Compare(first, count, output)
+            : ClientReport.Run(first, count, minutes ?? double.PositiveInfinity, result.GetValue(Export), output);
     }
 }

@@ -21,7 +21,8 @@ internal static class ClientRun
 
     public static WorkloadKind KindOf(long seed) => seed switch
     {
-        >= ChainWriters.FirstSeed and < FirstSlowAttempts => WorkloadKind.Chains,
+        >= ChainWriters.FirstSeed and < Duels.FirstSeed => WorkloadKind.Chains,
+        >= Duels.FirstSeed and < FirstSlowAttempts => WorkloadKind.Duels,
         >= FirstSlowAttempts and < FirstFullSize => WorkloadKind.SlowAttempts,
         _ => Kinds[(ulong)seed % (ulong)Kinds.Length],
     };
@@ -29,17 +30,19 @@ internal static class ClientRun
     public static string WorkloadOf(long seed) =>
         seed >= ClusterRun.FirstSeed ? ClusterRun.WorkloadOf(seed) : $"{KindOf(seed)}";
 
-    /// <summary>Returns a seed, and beside most small ones a seed of another range.</summary>
+    /// <summary>Returns a seed, and beside a small one a seed of another range.</summary>
     public static long[] WithClusters(long seed) => (seed % 20) switch
     {
         _ when seed is <= 0 or >= 100_000_000 => [seed],
         1 => [seed, ChainWriters.FirstSeed + (seed / 20)],
-        _ => seed % 2 == 0 ? [seed, ClusterRun.SeedOf((seed / 2) - 1)] : [seed],
+        _ => [seed, seed % 2 == 0 ? ClusterRun.SeedOf((seed / 2) - 1) : Duels.FirstSeed + (seed / 2)],
     };
 
-    public static (string? Violation, int Operations, int Unknown, ulong TraceHash) Run(long seed)
+    public static (string? Violation, int Operations, int Unknown, ulong TraceHash) Run(long seed) =>
+        Run(new ClientWorld(seed));
+
+    public static (string? Violation, int Operations, int Unknown, ulong TraceHash) Run(ClientWorld world)
     {
-        var world = new ClientWorld(seed);
         Play(world);
         var unknown = world.History.Count(static one => one.Outcome is Checker.HistoryOutcome.Unknown);
         return (world.Violation, world.History.Count, unknown, world.TraceHash);
@@ -57,7 +60,7 @@ internal static class ClientRun
     /// <summary>Draws the mix of a seed; null if its workload has none.</summary>
     public static Mix? MixOf(long seed) =>
         seed < ClusterRun.FirstSeed
-        && KindOf(seed) is not (WorkloadKind.Contention or WorkloadKind.Chains) and var kind
+        && KindOf(seed) is not (WorkloadKind.Contention or WorkloadKind.Chains or WorkloadKind.Duels) and var kind
             ? Mix.Draw(kind, seed, isFullSize: seed >= FirstFullSize)
             : null;
 
@@ -77,6 +80,7 @@ internal static class ClientRun
             {
                 _ when world.Seed >= ClusterRun.FirstSeed => ClusterRun.Play,
                 WorkloadKind.Chains => ChainWriters.Play,
+                WorkloadKind.Duels => Duels.Play,
                 _ => Contention.Play,
             };
             play(world);

@@ -13,6 +13,7 @@ internal enum WorkloadKind
     RandomMix,
     SlowAttempts,
     Chains,
+    Duels,
 }
 
 /// <summary>The load of one silo, and what happens to it. Times are in seconds, and rates in calls a second.</summary>

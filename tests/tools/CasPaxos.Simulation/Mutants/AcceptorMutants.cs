@@ -1,10 +1,9 @@
 namespace CasPaxos.Simulation;
 
-/// <summary>Broken acceptors, and broken hosts of acceptors.</summary>
+/// <summary>Broken acceptors.</summary>
 internal static class AcceptorMutants
 {
     private const string Rules = "core/Acceptor.cs";
-    private const string Database = "engine/Database.cs";
     private const string Votes = "core/Reports.cs";
     private const string Origins = "core/Origins.cs";
 
@@ -12,59 +11,13 @@ internal static class AcceptorMutants
     [
         new(
             "promise-not-durable",
-            "An acceptor that crashes forgets its promises above the accepted ballot.",
-            new Patch(
-                Database,
-                "_batch = null;\n        _waiting.Clear();",
-                """
-                _batch = null;
-                _waiting.Clear();
-                for (var i = 0; i < _durable.Length; i++)
-                {
-                    _durable[i] = _durable[i] is { } row ? row with { Promised = row.Accepted } : null;
-                }
-                """)),
-        new(
-            "reply-before-durable",
-            "An acceptor answers while its write is still under way.",
-            new Patch(
-                Database,
-                "var (delay, failure) = DrawWrite();",
-                "var (delay, failure) = DrawWrite(); batch.Host.Committed(batch, false);"),
-            new Patch(Database, "batch.Host.Committed(batch, failure is not null);", "")),
-        new(
-            "failed-write-answered",
-            "An acceptor answers as if its write had not failed.",
-            new Patch(
-                Database, "batch.Host.Committed(batch, failure is not null);", "batch.Host.Committed(batch, false);")),
-        new(
-            "stale-memory",
-            "An activation decides from a remembered row, although a duplicate may have changed the row since.",
-            new Patch(
-                "engine/AcceptorHost.cs",
-                "private bool _busy;",
-                "private bool _busy;\n    public Dictionary<int, AcceptorState> Remembered { get; } = [];"),
-            new Patch(
-                Database,
-                "var state = _next.Of(_running[request.Register]);",
-                """
-                var memory = _batch!.Host.Remembered;
-                var state = memory.GetValueOrDefault(request.Register, _next.Of(_running[request.Register]));
-                """),
-            new Patch(
-                Database,
-                "_running[request.Register] = persist.Row;",
-                "_running[request.Register] = persist.Row; memory[request.Register] = persist;")),
+            "An acceptor does not store its promise.",
+            new Patch(Rules, "row with { Promised = request.Ballot }", "row")),
         new(
             "equal-ballot-promised",
-            "An acceptor promises an equal ballot again, and a restarted proposer repeats its ballots "
-            + "(strict acceptors alone would make the repetition harmless).",
+            "An acceptor promises an equal ballot again, so a repeated ballot can name two values.",
             new Patch(Rules, "if (request.Ballot <= winner)", "if (request.Ballot < winner)"),
-            new Patch(
-                Rules,
-                "request.Ballot < state.Promised || request.Ballot <= state.Accepted",
-                "request.Ballot < state.Promised || request.Ballot < state.Accepted"),
-            ProposerMutants.RepeatedIds),
+            new Patch(Rules, "request.Ballot <= state.Accepted", "request.Ballot < state.Accepted")),
         new(
             "accept-below-promise",
             "An acceptor takes an accept below its promise, if it is above the accepted ballot.",
@@ -135,10 +88,7 @@ internal static class AcceptorMutants
             "checksum-without-ballot",
             "The checksum does not cover the ballot that a value was accepted with.",
             new Patch(
-                "core/ValueChecksum.cs", "Add(BitOperations.Crc32C(_key, (ulong)ballot.Counter), proposer)", "_key"))
-        {
-            From = 305,
-        },
+                "core/ValueChecksum.cs", "Add(BitOperations.Crc32C(_key, (ulong)ballot.Counter), proposer)", "_key")),
         new(
             "damage-is-a-vote",
             "An acceptor with a damaged value counts towards the quorum as if it had accepted nothing.",
@@ -154,22 +104,6 @@ internal static class AcceptorMutants
                 "ReferenceEquals(state.Row, AcceptorRow.Lost)",
                 "ReferenceEquals(state.Row, AcceptorRow.Lost) && request is not AcceptorRequest.Accept")),
         new(
-            "lost-row-copied-from-a-quorum",
-            "A row that has lost its promise gets the value that an accept quorum of the other slots holds.",
-            new Patch(
-                Database,
-                "var state = _next.Of(_running[request.Register]);",
-                """
-                if (_running[request.Register] == AcceptorRow.Lost && request.Request is AcceptorRequest.Accept late
-                    && _world.Databases.Count(other => other.Stored(request.Register).Accepted == late.Ballot)
-                        >= _world.Configuration.AcceptQuorum)
-                {
-                    _running[request.Register] = new AcceptorRow(late.Ballot, late.Ballot, late.Value);
-                }
-
-                var state = _next.Of(_running[request.Register]);
-                """)) { From = 4878 },
-        new(
             "erase-compares-nothing",
             "An erase removes the row even if another value was accepted since (trap T-G6).",
             new Patch(Rules, "row.Accepted != request.Accepted || ", "")),
@@ -184,25 +118,14 @@ internal static class AcceptorMutants
         new(
             "copy-in-new-files-unseen",
             "A copy in new files is taken for the original.",
-            new Patch(Origins, "return isInOtherFiles || ", "return "))
-        {
-            From = 274,
-        },
+            new Patch(Origins, "return isInOtherFiles || ", "return ")),
         new(
             "copy-without-note-unseen",
             "A copy that has left its note behind is taken for a store of an earlier release.",
-            new Patch(Origins, " || hasLeftNoteBehind", ""))
-        {
-            From = 210,
-        },
+            new Patch(Origins, " || hasLeftNoteBehind", "")),
         new(
             "copy-in-place-unseen",
             "A copy over the existing files is taken for the original.",
             new Patch(Origins, " || isOverwritten", "")),
-        new(
-            "mark-told-before-durable",
-            "The others hear of a mark before it is durable. After a crash, the database is taken for an old copy.",
-            new Patch(
-                "engine/Restoration.cs", "var life = database.Life;", "var life = database.Life; Tell(slot, mark);")),
     ];
 }

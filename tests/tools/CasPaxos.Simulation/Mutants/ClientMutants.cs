@@ -129,6 +129,7 @@ internal static class ClientMutants
         .. TeamMutants.All,
         .. CopyMutants.All,
         .. ChainMutants.All,
+        .. StoreMutants.All,
         .. WeightMutants.OfJobs,
     ];
 }

@@ -27,11 +27,8 @@ internal static class MutantLoader
     ];
 
     private static readonly ConcurrentDictionary<string, CSharpCompilation> Libraries = new();
-    private static readonly Lazy<CSharpCompilation> Engine = new(() =>
-        Compile("core/", "engine/", "kit/EventQueue.cs", "kit/SimulationRandom.cs"));
-
     private static readonly Lazy<CSharpCompilation> Model = new(() =>
-        Compile("core/", "model/", "engine/Describe.cs", "engine/AssertionWatch.cs"));
+        Compile("core/", "model/", "client/AssertionWatch.cs"));
 
     /// <summary>The code of parts with its simulation. This assembly's name lets it see internals.</summary>
     private static readonly Lazy<CSharpCompilation> Uploads = new(() =>
@@ -53,7 +50,7 @@ internal static class MutantLoader
             .WithAssemblyName(typeof(MutantLoader).Assembly.GetName().Name)
             .AddReferences(MetadataReference.CreateFromFile(typeof(Ballot).Assembly.Location)));
 
-    /// <summary>Loads the broken assembly in its own context, with the engine or the exhaustive model.</summary>
+    /// <summary>Loads the broken assembly in its own context, with its simulation or the exhaustive model.</summary>
     /// <remarks>
     /// The context is never unloaded. The assemblies are small, and the runtime has crashed when some were unloaded
     /// while others ran.
@@ -61,25 +58,27 @@ internal static class MutantLoader
     /// <exception cref="InvalidOperationException">
     /// A patch does not fit, or the patched source does not compile.
     /// </exception>
-    public static Assembly Load(Mutant mutant, bool forModel = false) =>
-        forModel || mutant.Patches.Any(static patch => patch.File.Split('/')[0] is "engine")
-            ? MutantCompiler.Load(mutant, (forModel ? Model : Engine).Value, new AssemblyLoadContext(mutant.Name))
-            : mutant.Patches[0].File.StartsWith("roots/", StringComparison.Ordinal)
-            ? MutantCompiler.Load(mutant, Uploads.Value, new AssemblyLoadContext(mutant.Name))
-            : mutant.Patches[0].File.StartsWith("streams/", StringComparison.Ordinal)
-            ? MutantCompiler.Load(mutant, Queues.Value, new AssemblyLoadContext(mutant.Name))
-            : mutant.Patches[0].File.StartsWith("evictions/", StringComparison.Ordinal)
-            ? MutantCompiler.Load(mutant, Evictions.Value, new AssemblyLoadContext(mutant.Name))
-            : mutant.Patches.Any(IsOfClient)
-            ? LoadClient(mutant)
-            : LoadBelowSimulator(mutant, new AssemblyLoadContext(mutant.Name));
+    public static Assembly Load(Mutant mutant, bool forModel = false)
+    {
+        var context = new AssemblyLoadContext(mutant.Name);
+        return mutant.Patches[0].File.Split('/')[0] switch
+        {
+            _ when forModel => MutantCompiler.Load(mutant, Model.Value, context),
+            "roots" => MutantCompiler.Load(mutant, Uploads.Value, context),
+            "streams" => MutantCompiler.Load(mutant, Queues.Value, context),
+            "evictions" => MutantCompiler.Load(mutant, Evictions.Value, context),
+            "stores" => MutantCompiler.Build(mutant, typeof(Clients.ClientRun), context).Assembly,
+            _ when mutant.Patches.Any(IsOfClient) => LoadClient(mutant, context),
+            _ => LoadBelowSimulator(mutant, context),
+        };
+    }
 
     private static bool IsOfClient(Patch patch) => patch.File.StartsWith("client/", StringComparison.Ordinal);
 
     /// <summary>Breaks the register client with its simulation, and the core below them if a patch names it.</summary>
-    private static Assembly LoadClient(Mutant mutant)
+    private static Assembly LoadClient(Mutant mutant, AssemblyLoadContext context)
     {
-        var (context, patches) = (new AssemblyLoadContext(mutant.Name), mutant.Patches.ToLookup(IsOfClient));
+        var patches = mutant.Patches.ToLookup(IsOfClient);
         if (patches[false].Any())
         {
             LoadLibrary(mutant with { Patches = [.. patches[false]] }, context);
@@ -94,7 +93,7 @@ internal static class MutantLoader
         Layers[(LoadLibrary(mutant, context) + 1)..], above => context.LoadFromAssemblyPath(above.Location))[^1];
 
     /// <returns>The number of the broken library's layer.</returns>
-    private static int LoadLibrary(Mutant mutant, AssemblyLoadContext context)
+    public static int LoadLibrary(Mutant mutant, AssemblyLoadContext context)
     {
         var folder = mutant.Patches[0].File.Split('/')[0];
         var broken = folder switch { "core" => 0, "logs" => 3, _ => 2 };
@@ -102,6 +101,7 @@ internal static class MutantLoader
             [assembly: System.Reflection.AssemblyVersion("{Layers[broken].GetName().Version}")]
             [assembly: System.Runtime.CompilerServices.InternalsVisibleTo("{Layers[^1].GetName().Name}")]
             [assembly: System.Runtime.CompilerServices.InternalsVisibleTo("{Layers[1].GetName().Name}")]
+            [assembly: System.Runtime.CompilerServices.InternalsVisibleTo("CasPaxos.Tests")]
             """;
         var library = Libraries.GetOrAdd(folder, _ => Compile($"{folder}/")
             .WithAssemblyName(Layers[broken].GetName().Name)

@@ -11,12 +11,6 @@ internal static class ProposerMutants
     private const string Confirmation =
         "_configuration == configuration && configuration.IsPrepareQuorum(_confirmed)";
 
-    /// <summary>The host gives a restarted proposer the same id as before, and its counter begins at 0 again.</summary>
-    public static readonly Patch RepeatedIds = new(
-        "engine/ProposerNode.cs",
-        "new ProposerId(world.Random.NextGuid()), FirstCounter());",
-        "new ProposerId(new Guid(index + 1, (short)register, 0, 0, 0, 0, 0, 0, 0, 0, 0)), 0);");
-
     public static readonly Mutant[] All =
     [
         new(
@@ -30,7 +24,10 @@ internal static class ProposerMutants
             "accept-quorum-one-short",
             "An accept needs one acceptance less than a quorum.",
             new Patch(
-                Configuring, "half => half.AcceptQuorum", "half => Math.Max(1, half.AcceptQuorum - 1)")),
+                Configuring, "half => half.AcceptQuorum", "half => Math.Max(1, half.AcceptQuorum - 1)"))
+        {
+            From = Clients.Duels.FirstSeed,
+        },
         new(
             "prepare-quorum-one-short",
             "A prepare needs one promise less than a quorum.",
@@ -88,7 +85,8 @@ internal static class ProposerMutants
         new(
             "ballot-repeated-by-restart",
             "A restarted proposer has the same id as before, and its counter begins at 0 again.",
-            RepeatedIds),
+            new Patch(Messages, "_id = id;", "_id = new(Guid.AllBitsSet);"),
+            new Patch(Messages, "Floors.RaiseCounter(counter)", "Floors.RaiseCounter(0)")),
         new(
             "counter-goes-back",
             "After a failed attempt, the counter of a proposer begins at 0 again.",
@@ -102,7 +100,10 @@ internal static class ProposerMutants
             new Patch(
                 Rounds,
                 "if (read.Reports.FindAgreed(configuration) is { } agreed)",
-                "if (configuration.IsPrepareQuorum(read.Reports.Slots) && read.Reports.Highest is var agreed)")),
+                "if (configuration.IsPrepareQuorum(read.Reports.Slots) && read.Reports.Highest is var agreed)"))
+        {
+            From = Clients.Duels.FirstSeed,
+        },
         new(
             "summary-of-any-copy",
             "A summary counts as a vote for the value of another slot, whichever that is.",

@@ -18,11 +18,17 @@ internal static class RecordMutants
         new(
             "retry-applies-twice",
             "A retry does not look for its own id in the record.",
-            new Patch(Proposing, "_base.Recent.Age(id) is { } age)", "_base.Recent.Age(id) is { } age && age < 0)")),
+            new Patch(Proposing, "_base.Recent.Age(id) is { } age)", "_base.Recent.Age(id) is { } age && age < 0)"))
+        {
+            From = Clients.Duels.FirstSeed,
+        },
         new(
             "forgotten-ids-trusted",
             "An id that is not among the recent ones counts as never applied, even after many other changes.",
-            new Patch(Record, MayHide, SeenHidesNothing)),
+            new Patch(Record, MayHide, SeenHidesNothing))
+        {
+            From = Clients.Duels.FirstSeed,
+        },
         new(
             "tombstone-drops-ids",
             "A tombstone drops the recent ids, and the gap goes unnoticed (a noticed gap would give an Unknown).",
@@ -42,11 +48,11 @@ internal static class RecordMutants
         new(
             "followed-past-itself",
             "The first position of an operation moves forward, past the change that another try made.",
-            new Patch(Waiting, "&& chosen.Recent.Age(Operation.Id) is null\n", "")) { From = 5_500 },
+            new Patch(Waiting, "&& chosen.Recent.Age(Operation.Id) is null\n", "")),
         new(
             "retry-of-a-lower-version",
             "A retry is applied to a record of a lower version than its position, though other tries may follow.",
-            new Patch(Waiting, "!(IsSingle && record", "!(record")) { IsRare = true },
+            new Patch(Waiting, "!(IsSingle && record", "!(record")),
         new(
             "overtaken-while-in-doubt",
             "A first try with an accept in doubt is reported as overtaken, and so as not applied anywhere.",
@@ -57,15 +63,18 @@ internal static class RecordMutants
         new(
             "doubt-cleared-below",
             "A doubt ends when a quorum agrees on a record, even if that is older than the accept in doubt.",
-            new Patch(Waiting, "if (agreed > _latest", "if (agreed > Ballot.Zero")) { From = 257_700 },
+            new Patch(Waiting, "if (agreed > _latest", "if (agreed > Ballot.Zero")),
         new(
             "doubt-of-retry-cleared",
             "The doubt of a retry ends as if the accepts of its earlier tries were known.",
-            new Patch(Waiting, "&& Operation.RetryPosition is null\n", "")) { From = 2_700 },
+            new Patch(Waiting, "&& Operation.RetryPosition is null\n", "")),
         new(
             "refusal-not-finalized",
             "A retry is finally refused, although the record does not finalize it for its other tries.",
-            new Patch(Proposing, " && TryFinalize(pending.Operation, reason)", "")),
+            new Patch(Proposing, " && TryFinalize(pending.Operation, reason)", ""))
+        {
+            From = Clients.Duels.FirstSeed,
+        },
         new(
             "finalization-overlooked",
             "A try does not check whether its operation is finalized.",
@@ -85,7 +94,7 @@ internal static class RecordMutants
         new(
             "followed-past-finalization",
             "The first position of an operation moves forward, past the version at which it was finalized.",
-            new Patch(Waiting, "&& chosen.Recent.FindFinalized(Operation.Id) is null\n", "")) { IsRare = true },
+            new Patch(Waiting, "&& chosen.Recent.FindFinalized(Operation.Id) is null\n", "")),
         new(
             "fingerprints-ignored",
             "An operation that matches the fingerprint of an older change counts as never applied.",
@@ -109,40 +118,36 @@ internal static class RecordMutants
         new(
             "doubt-cleared-by-forgetting",
             "A doubt ends although the record may contain a fingerprint of the operation.",
-            new Patch(Waiting, "!record.MayHide(Operation.Id, since)", "record.ShowsAllSince(since)"))
-        {
-            From = 491,
-        },
+            new Patch(Waiting, "!record.MayHide(Operation.Id, since)", "record.ShowsAllSince(since)")),
         new(
             "expected-version-yet-to-come",
             "An expected ETag with a future version counts as one that can never match.",
             new Patch(Proposing, "(gone.CreationId != current.CreationId || gone.Version < current.Version)", "true")),
         new(
             "refusal-final-while-lost",
-            "A client takes a refusal as final although an earlier try never answered.",
-            new Patch(
-                "engine/FollowedRun.cs",
-                "_alive.Count == 0 && !_isLost && !_isInDoubt",
-                "_alive.Count == 0 && !_isInDoubt")),
+            "The refusal of a first try counts as final, although another try may still be applied.",
+            new Patch(Proposing, "var isFinal = ", "var isFinal = pending.Operation.RetryPosition is null || ")),
         new(
             "refused-without-newer-accept",
             "A retry is refused although an accept of its first try may still be adopted.",
-            new Patch(Proposing, "NeedsAccept |= pending.InDoubtSince is not null;\n        Seals", "Seals"))
-        { From = 4_600 },
+            new Patch(Proposing, "NeedsAccept |= pending.InDoubtSince is not null;\n        Seals", "Seals")),
         new(
             "refusal-proves-too-much",
             "A refused accept counts as harmless although the acceptor may have accepted an earlier copy.",
             new Patch(
                 Rounds,
                 "case AcceptorReply.Refused refused when refused.AcceptedBallot < accept.Ballot:",
-                "case AcceptorReply.Refused:")) { From = 4_650 },
+                "case AcceptorReply.Refused:")),
         new(
             "silence-is-harmless",
             "An operation whose accept got no answer is reported as unavailable.",
             new Patch(
                 "core/Proposer.cs",
                 "if (_phase is AcceptPhase accept)",
-                "if (_phase is AcceptPhase { Accepted.Count: > 0 } accept)")),
+                "if (_phase is AcceptPhase { Accepted.Count: > 0 } accept)"))
+        {
+            From = Clients.Duels.FirstSeed,
+        },
         new(
             "failure-forgets-accept",
             "An attempt that found no quorum forgets that its accept may have taken effect.",

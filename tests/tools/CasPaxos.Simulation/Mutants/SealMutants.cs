@@ -35,10 +35,7 @@ internal static class SealMutants
         new(
             "seal-by-a-quorum",
             "A sealed read is answered when a read quorum has promised and agrees.",
-            new Patch(Attempts, AllAgree, "AllAgree => Configuration.IsReadQuorum(Promises.AgreeingOnHighest);"))
-        {
-            From = 3980,
-        },
+            new Patch(Attempts, AllAgree, "AllAgree => Configuration.IsReadQuorum(Promises.AgreeingOnHighest);")),
         new(
             "seal-with-one-silent-slot",
             "A sealed read is answered when all slots but one have promised and agree.",
@@ -73,17 +70,14 @@ internal static class SealMutants
             new Patch(
                 Rounds,
                 "if (proposal.NeedsAccept || proposal.Seals)\n        {\n            BeginPrepare",
-                "if (proposal.NeedsAccept)\n        {\n            BeginPrepare"))
-        {
-            From = 865,
-        },
+                "if (proposal.NeedsAccept)\n        {\n            BeginPrepare")),
         new(
             "agreed-is-taken-for-the-highest",
             "After a seal is given up, the record of a minority is answered although a quorum agrees on another.",
             new Patch(
                 Rounds,
                 "prepare.Configuration.IsReadQuorum(promises.AgreeingOnHighest)",
-                "promises.FindAgreed(prepare.Configuration) is not null")) { IsRare = true },
+                "promises.FindAgreed(prepare.Configuration) is not null")),
         new(
             "seal-ballot-survives-a-refusal",
             "The ballot of a seal is used again after an accept with it found no quorum.",

@@ -11,31 +11,29 @@ internal static class WeightMutants
 
     public static readonly Mutant[] All =
     [
-        Of(
+        new(
             "accept-counts-slots",
             "A value counts as chosen when most slots have accepted it, whatever their votes are.",
             CountSlots("Suffices(slots, static half => half.AcceptQuorum)")),
-        Of(
+        new(
             "prepare-counts-slots",
             "The promises of most slots are enough, whatever their votes are.",
             CountSlots("Suffices(slots, static half => half.PrepareQuorum)")),
-        Of(
+        new(
             "read-counts-slots",
             "A read answers when most slots agree, whatever their votes are.",
             CountSlots("Suffices(slots, static half => half.ReadQuorum)")),
-        Of(
+        new(
             "listing-counts-slots",
             "A change takes the registers of most slots for all, whatever their votes are.",
-            CountSlots("core/Half.cs", "IsQuorum(slots, ScanQuorum)", "this"))
-            with { Reconfigures = true, IsRare = true },
-        Of(
+            CountSlots("core/Half.cs", "IsQuorum(slots, ScanQuorum)", "this")),
+        new(
             "weights-without-joint",
             "New weights count at once, before the registers are copied to their quorums.",
             new Patch(
                 Configurations,
                 "[Halves[0], Half.Of(Halves[0].Slots, weights, prepare, accept)]",
-                "[.. Enumerable.Repeat(Half.Of(Halves[0].Slots, weights, prepare, accept), 2)]"))
-            with { Reconfigures = true },
+                "[.. Enumerable.Repeat(Half.Of(Halves[0].Slots, weights, prepare, accept), 2)]")),
     ];
 
     /// <summary>The seeds of whole clusters catch these.</summary>
@@ -56,9 +54,6 @@ internal static class WeightMutants
             From = ClusterRun.FirstSeedOf("Races"),
         },
     ];
-
-    private static Mutant Of(string name, string sentence, Patch patch) =>
-        new(name, sentence, patch) { From = WeightDrawing.FirstSeed };
 
     private static Patch CountSlots(string test) =>
         new(Configurations, test, $"(Halves.Any(half => half.IsWeighted) ? Halves.All(half => {MostSlots}) : {test})");

@@ -48,7 +48,10 @@ internal sealed class ChangeJudge : IClusterActor
     private void Judge(Configuration before, Configuration after)
     {
         var intact = after.All.Except(_cluster.Lost).ToList().ToDictionary(static slot => slot, _cluster.ServerOf);
-        foreach (var key in _chosen.Keys.Append(ConfigurationRecord.Key).Except(_chosen.Damaged))
+
+        // A register may have promises and no value.
+        var promised = _highest.Keys.Select(static one => one.Key).Where(key => !Registers.SystemKeys.Contains(key));
+        foreach (var key in _chosen.Keys.Union(promised).Append(ConfigurationRecord.Key).Except(_chosen.Damaged))
         {
             if (_chosen.FindChosen(key, _cluster.World.Stamp()) is { } vote && after.For(key).IsPrepareQuorum(
                 SlotSet.Of(intact.Keys.Where(slot => Lacks(intact[slot].Disk, key, vote, after.Floors)))))
