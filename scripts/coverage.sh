@@ -4,7 +4,7 @@
 #
 #   scripts/coverage.sh [--seeds N] [--missed] [--no-build]
 #
-#   --seeds N     how many seeds to run; 300 by default, as in ./test.sh
+#   --seeds N     how many seeds to run; 300 by default
 #   --missed      also lists the lines that did not run
 #   --no-build    uses the simulator as it was last built
 set -euo pipefail

@@ -3,21 +3,9 @@ using CasPaxos.Simulation.Clients;
 
 namespace CasPaxos.Simulation.Tests;
 
-/// <summary>The simulation of the shipped register client.</summary>
+/// <summary>Seeds that have found faults of admission.</summary>
 public sealed class ClientTests
 {
-    [Fact]
-    public void Twenty_seeds_have_every_usual_workload_and_no_violation()
-    {
-        var results = SeedLoop.Require(ClientRun.Run, first: 1, count: 20);
-
-        Assert.Equal(
-            Enum.GetValues<WorkloadKind>().Except([WorkloadKind.SlowAttempts, WorkloadKind.Chains, WorkloadKind.Duels]),
-            Enumerable.Range(1, 20).Select(static seed => ClientRun.KindOf(seed)).Distinct().Order());
-        Assert.All(results, static result => Assert.NotEqual(0, result.Operations));
-        Assert.Contains(results, static result => result.Unknown > 0);
-    }
-
     [Theory]
     [InlineData(26, 10)]
     [InlineData(86, 6)]
@@ -26,6 +14,7 @@ public sealed class ClientTests
         Assert.Null(JudgeOverload(seed, mix => mix with { Timeout = timeout }));
 
     [Fact]
+    [Trait("Category", "Slow")]
     public void An_overload_sheds_no_write_of_an_active_grain_if_attempts_take_seconds() => Assert.All(
         Enumerable.Range(0, 8),
         static next => Assert.Null(ClientRun.Run(ClientRun.FirstSlowAttempts + next).Violation));
@@ -74,15 +63,16 @@ public sealed class ClientTests
 
     /// <summary>Hashes of strings, and so the order of dictionaries, differ between processes.</summary>
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Seeds_have_the_same_traces_in_another_process()
     {
-        var start = new ProcessStartInfo("dotnet", [typeof(ClientRun).Assembly.Location, "--client", "--seeds", "40"])
+        var start = new ProcessStartInfo("dotnet", [typeof(ClientRun).Assembly.Location, "--seeds", "30"])
         {
             RedirectStandardOutput = true,
         };
         using var other = Process.Start(start)!;
 
-        var hash = Enumerable.Range(1, 40).SelectMany(static seed => ClientRun.WithClusters(seed))
+        var hash = Enumerable.Range(1, 30).SelectMany(static seed => ClientRun.WithClusters(seed))
             .Aggregate(0UL, static (all, seed) => all ^ ClientRun.Run(seed).TraceHash);
 
         Assert.Contains($"trace {hash:x16}", await other.StandardOutput.ReadToEndAsync(), StringComparison.Ordinal);

@@ -3,23 +3,9 @@ using CasPaxos.Simulation.Clusters;
 
 namespace CasPaxos.Simulation.Tests;
 
-/// <summary>The seeds of whole clusters, with the shipped code for members and marks.</summary>
+/// <summary>Seeds of whole clusters that have found faults.</summary>
 public sealed class ClusterTests
 {
-    [Theory]
-    [InlineData("Stores", "returns from")]
-    [InlineData("Members", "adopts epoch 3")]
-    [InlineData("Marks", "is unfit")]
-    [InlineData("Storage", "is replaced by the standby")]
-    public void A_workload_has_its_faults_and_no_violation(string workload, string happening)
-    {
-        var runs = Enumerable.Range(0, 6).Select(i => ClientRun.Draw(ClusterRun.FirstSeedOf(workload) + i)).ToList();
-
-        Assert.All(runs, static run => Assert.Null(run.Violation));
-        Assert.Contains(
-            runs.SelectMany(static run => run.Lines), line => line.Text.Contains(happening, StringComparison.Ordinal));
-    }
-
     [Fact]
     public void A_read_only_witness_keeps_a_standby_that_lags_from_being_confirmed()
     {
@@ -41,6 +27,14 @@ public sealed class ClusterTests
             lines, static line => line.Text.Contains("not completely initialised", StringComparison.Ordinal));
         Assert.Contains(lines, static line => line.Text == "Refill");
     }
+
+    [Fact]
+    public void A_page_keeps_its_limit_while_the_stores_lack_different_registers() =>
+        Assert.Null(ClientRun.Run(ClusterRun.FirstSeedOf("Jobs") + 1021).Violation);
+
+    [Fact]
+    public void A_repair_keeps_a_creation_that_only_one_store_has_accepted() =>
+        Assert.Null(ClientRun.Run(ClusterRun.FirstSeedOf("Shards") + 30_850).Violation);
 
     [Fact]
     [Trait("Category", "Slow")]

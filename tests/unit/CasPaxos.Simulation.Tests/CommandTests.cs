@@ -57,6 +57,8 @@ public sealed class CommandTests : IDisposable
     [InlineData("--logs --minutes 1", "with --client")]
     [InlineData("--seed 1 --compare", "without --seed")]
     [InlineData("--html page", "with --seed")]
+    [InlineData("--all --seeds 5", "no other option")]
+    [InlineData("--changed HEAD", "with --mutants")]
     [InlineData("--seeds 0", "must be a number above 0")]
     [InlineData("--minutes soon", "must be a number above 0")]
     [InlineData("--mutant no-such-mutant", "There are: ")]

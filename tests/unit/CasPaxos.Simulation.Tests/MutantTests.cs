@@ -48,6 +48,20 @@ public sealed class MutantTests
         Assert.Throws<InvalidOperationException>(() => MutantCompiler.Apply(vague));
     }
 
+    [Fact]
+    [Trait("Category", "Slow")] // It needs the repository's history.
+    public void Only_new_mutants_and_those_of_changed_files_have_changed()
+    {
+        Mutant[] mutants =
+        [
+            new("no-fence", "Its file is the same.", new Patch("core/LICENSE", "", "")),
+            new("no-checksum", "Its file has changed.", new Patch("core/CHANGELOG.md", "", "")),
+            new("not-in-the-release", "It is new.", new Patch("core/LICENSE", "", "")),
+        ];
+
+        Assert.Equal(mutants[1..], MutantCatalog.SelectChanged(mutants, "23006100"));
+    }
+
     /// <summary>Otherwise a script that always fails here would catch every mutant.</summary>
     [Fact]
     [Trait("Category", "Slow")]
