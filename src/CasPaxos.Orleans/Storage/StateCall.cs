@@ -21,7 +21,7 @@ internal sealed record StateCall(
     public static string? TextOf(ETag etag) => etag.IsAbsent ? null : etag.ToString();
 
     public Operation NewOperation(Change change) =>
-        new(new OperationId(Guid.NewGuid()), change) { Token = Fence?.Token, IsSoleWriter = true, KeepsPacked = true };
+        RegisterClient.NewOperation(change) with { Token = Fence?.Token, IsSoleWriter = true, KeepsPacked = true };
 
     /// <summary>Returns the value that a clear leaves.</summary>
     public byte[] NewMarker() => GrainStateRecord.EncodeCleared(Key.FullName);
