@@ -16,7 +16,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        shard: [1/4, 2/4, 3/4, 4/4]
+        run: [--slow --shard 1/2, --slow --shard 2/2, --release]
     steps:
       - uses: actions/checkout@v4
         with:
@@ -25,7 +25,7 @@ jobs:
       - uses: actions/setup-dotnet@v4
         with:
           dotnet-version: 11.0.x
-      - run: sudo --preserve-env env "PATH=$PATH" ./test.sh --slow --shard ${{ matrix.shard }}
+      - run: sudo --preserve-env env "PATH=$PATH" ./test.sh ${{ matrix.run }}
         env:
           CASPAXOS_CHROMIUM: google-chrome # Ubuntu's Chromium is a snap, and the runner already has Chrome.
 
