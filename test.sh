@@ -18,7 +18,7 @@ Usage: ./test.sh [--fast | --all | --slow | --release | --timing] [--quick | --n
   --shard K/N  divides the suites of the run into N parts of about the same time, and runs part K
   SUITE        builds and runs only this suite, by the name that a run prints, such as CasPaxos.Sqlite.Tests or mutants
 
-  SEEDS        the number of seeds of the simulator (default 500, with --all 10000)
+  SCALE        multiplies the seeds of all simulations (default 1, with --all 10)
   JOBS         how many suites run at the same time (default: the cores)
   TIME_LIMIT   the seconds after which a suite is ended and fails (default 900, with an option 10800; 0: no limit)
 
@@ -66,17 +66,17 @@ fi
 
 fast=false
 [ "$mode" != fast ] || fast=true mode=default
-seeds=10000 limit=10800 jobs=$(nproc) filter='Category!=Campaign&Category!=Release'
+scale=10 limit=10800 jobs=$(nproc) filter='Category!=Campaign&Category!=Release'
 unset CASPAXOS_TIMING
 case $mode in
-    default) filter='Category!=Slow' seeds=500 limit=900 ;;
+    default) filter='Category!=Slow' scale=1 limit=900 ;;
     slow) filter+='&Category=Slow' ;;
     release) filter='Category=Release&Category!=Campaign' ;;
     timing) filter='Category!=Slow|Category=Timing' && export CASPAXOS_TIMING=1 ;;
 esac
-[[ ${SEEDS:=$seeds} =~ ^[1-9][0-9]{0,9}$ ]] || refuse "SEEDS is '$SEEDS', but must be a whole number above 0."
+[[ ${SCALE:=$scale} =~ ^[1-9][0-9]{0,5}$ ]] || refuse "SCALE is '$SCALE', but must be a whole number from 1 to 999999."
 [[ ${JOBS:=$jobs} =~ ^[1-9][0-9]{0,9}$ ]] || refuse "JOBS is '$JOBS', but must be a whole number above 0."
-limit=${TIME_LIMIT:-$((limit + SEEDS / 50))}
+limit=${TIME_LIMIT:-$((limit + (SCALE - 1) * 60))}
 [[ $limit =~ ^[0-9]{1,9}$ ]] || refuse "TIME_LIMIT is '$limit', but must be a whole number of seconds."
 [ "$mode" != timing ] || JOBS=1
 
@@ -100,53 +100,38 @@ for project in $projects; do
     folders[$name]=$(dirname "$project")
 done
 
-# Programs that count as one test each. The simulations have a virtual clock, so they run with a low priority.
-# The few of the default run must not starve beside a busy process.
-niceness=19
-[ "$mode" != default ] || niceness=5
-simulator="nice -n $niceness dotnet tests/tools/CasPaxos.Simulation/$built/CasPaxos.Simulation.dll"
-chaos="dotnet tests/tools/CasPaxos.Orleans.Chaos/$built/CasPaxos.Orleans.Chaos.dll"
+# Programs that count as one test each.
+simulator=tests/tools/CasPaxos.Simulation
+chaos=tests/tools/CasPaxos.Orleans.Chaos
+folders+=([seeds]=$simulator [mutants]=$simulator [model]=$simulator [locks]=$chaos [events]=$chaos)
+folders+=([bank]=samples/Bank.Check [audit]=)
+simulator="dotnet $simulator/$built/CasPaxos.Simulation.dll"
+chaos="dotnet $chaos/$built/CasPaxos.Orleans.Chaos.dll"
 declare -A commands=(
     [audit]="scripts/audit.sh"
     [bank]="dotnet samples/Bank.Check/$built/CasPaxos.Samples.Bank.Check.dll 12"
     [locks]="$chaos locks --hand-overs 200"
     [events]="$chaos events --control --pairs outage+undo"
-    [seeds]="$simulator --seeds $SEEDS"
-    [coordination]="$simulator --coordination --seeds $((SEEDS / 20 + 1))"
-    [client]="$simulator --client --seeds $((SEEDS * 3 / 5 + 1))"
-    [parts]="$simulator --parts --seeds $((SEEDS / 50 + 1))"
-    [logs]="$simulator --logs --seeds $((SEEDS / 20 + 1))"
-    [streams]="$simulator --streams --seeds $((SEEDS / 10 + 1))"
-    [healing]="$simulator --healing --seeds $((SEEDS / 10 + 1))"
-    [evictions]="$simulator --evictions --seeds $((SEEDS / 5 + 1))"
-    [backups]="$simulator --backups --seeds $((SEEDS / 5 + 1))"
-    [damage]="$simulator --damage --seeds $SEEDS"
-    [teams]="$simulator --client --first 2800000000 --seeds $((SEEDS / 50 + 1))"
-    [growth]="$simulator --growth --seeds $((SEEDS / 500 + 1))"
-    [weights]="$simulator --first 500000000 --seeds $((SEEDS / 5 + 1))"
+    [seeds]="$simulator --all --scale $SCALE"
     [mutants]="$simulator --mutants"
     [model]="$simulator --model"
 )
-every_simulation=(mutants seeds model coordination logs parts streams healing backups teams growth)
-every_simulation+=(client damage evictions weights)
-for name in "${every_simulation[@]}"; do
-    folders[$name]=tests/tools/CasPaxos.Simulation
-done
-folders+=([bank]=samples/Bank.Check [locks]=tests/tools/CasPaxos.Orleans.Chaos)
-folders+=([events]=tests/tools/CasPaxos.Orleans.Chaos [audit]=)
 case $mode in
     default)
-        programs=(audit) simulations=(mutants seeds client coordination weights)
+        programs=(seeds mutants)
+        $fast || programs+=(audit)
         commands[mutants]+=" --sample"
         ;;
-    all) programs=(locks events bank audit) simulations=("${every_simulation[@]}") ;;
-    slow) programs=(locks events bank) simulations=("${every_simulation[@]}") ;;
-    release) programs=() simulations=(mutants) ;;
-    timing) programs=() simulations=() ;;
+    all | slow)
+        programs=(seeds mutants model locks events bank)
+        [ "$mode" = slow ] || programs+=(audit)
+        commands[mutants]+=" --changed $(ls compatibility/released)"
+        ;;
+    release) programs=(mutants) ;;
+    timing) programs=() ;;
 esac
-! $fast || programs=()
 
-known="${suites[*]} ${programs[*]} ${simulations[*]}"
+known="${suites[*]} ${programs[*]}"
 for name in "${chosen[@]}"; do
     [[ " $known " == *" $name "* ]] || refuse "This run has no suite $name. It has: $known."
 done
@@ -264,7 +249,7 @@ run_suite() {
 
     # These suites mostly start silos, which end before optimized code repays its compilation. So .NET waits with
     # that until no new method has run for 5 s. The number is hexadecimal.
-    if [[ $mode != timing && $1 =~ \.(Backups|Console|Docs|EndToEnd|Fault|Packages|Silo)\. ]]; then
+    if [[ $mode != timing && $1 =~ \.(Backups|Console|Docs|Fault|Packages|Silo)\. ]]; then
         export DOTNET_TC_CallCountingDelayMs=1388
     fi
     run "$1" dotnet "${folders[$1]}/$built/$1.dll" -result-trx "$results/$1.trx" \
@@ -287,9 +272,6 @@ order=$(included "${suites[@]}" "${programs[@]}" | xargs -r scripts/test-shard.s
     { fail "the order of the suites" && finish; }
 
 echo "== suites"
-for name in $(included "${simulations[@]}"); do
-    run_program "$name"
-done &
 
 # Each suite runs its tests side by side, so one suite for each core keeps the machine busy.
 for name in $order; do
@@ -300,7 +282,7 @@ wait
 for name in $(included "${suites[@]}"); do
     count_suite "$name"
 done
-for name in $(included "${programs[@]}" "${simulations[@]}"); do
+for name in $(included "${programs[@]}"); do
     count_program "$name"
 done
 if $fast; then

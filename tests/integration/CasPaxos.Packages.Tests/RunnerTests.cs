@@ -8,7 +8,7 @@ public sealed class RunnerTests : IDisposable
     /// <summary>The function <c>run</c> prints the suites that have run, and the last line of the run.</summary>
     private const string SetUp =
         """
-        unset CI SEEDS TIME_LIMIT
+        unset CI SCALE TIME_LIMIT
         export PATH=$PWD/programs:$PATH JOBS=1 RAN=$PWD/ran
         mkdir -p programs checkout/{scripts,tests} checkout/{Code,Pages}/bin/Release/net11.0
         cat >programs/dotnet <<'END'
@@ -141,7 +141,7 @@ public sealed class RunnerTests : IDisposable
             cat "$RAN" && tail -n 1 ../output
             """);
 
-        Assert.Equal(["Code", "6 passed, 0 failed, 0 skipped"], printed); // With five simulations.
+        Assert.Equal(["Code", "3 passed, 0 failed, 0 skipped"], printed); // With the seeds and a mutant.
     }
 
     [Fact]
