@@ -120,7 +120,7 @@ case $mode in
     default)
         programs=(seeds mutants)
         $fast || programs+=(audit)
-        commands[mutants]+=" --sample"
+        commands[mutants]="$simulator --mutant no-fence"
         ;;
     all | slow)
         programs=(seeds mutants model locks events bank)

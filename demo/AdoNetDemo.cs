@@ -126,6 +126,6 @@ internal sealed class AdoNetDemo(
         return DemoRun.Judge([.. history, .. reads], restored.Meter.Figures, kept);
     }
 
-    private Task CommandAsync(string arguments) => cluster.RunCommandAsync(
+    private Task<string> CommandAsync(string arguments) => cluster.RunCommandAsync(
         $"{arguments} {string.Join(' ', servers.Select(static server => $"--direct {server.ConnectionString}"))}");
 }

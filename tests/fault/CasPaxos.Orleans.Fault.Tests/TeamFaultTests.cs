@@ -192,13 +192,14 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
-    public async Task The_silos_go_on_with_a_hand_over_or_begin_it_anew_at_the_rate_of_the_last_command()
+    public async Task A_silo_that_goes_on_with_a_hand_over_keeps_the_rate_of_the_last_command()
     {
-        await using var nodes = new GrowingNodes(6, Quick(("CasPaxos:Cluster:ReplaceAfter", "00:00:20")));
+        await using var nodes = new GrowingNodes(6);
         await CreateAsync(nodes, members: 3);
         await nodes.StartAsync(6);
         await BeginSlowlyAsync(nodes, "cluster grow --to 6");
         using var changes = await ChangeWatch.OpenAsync(nodes);
+
         await using (nodes.StartCommand("cluster grow --to 6 --rate 2"))
         {
             await changes.ReachedAsync(static change => change?.RegistersPerSecond == 2);
@@ -207,18 +208,33 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
         var left = await changes.ReachedAsync(static change => change is not null);
         var later = await changes.ReachedAsync(change => change?.Rewritten > left!.Rewritten + 2);
         Assert.Equal((left!.Id, 2), (later!.Id, later.RegistersPerSecond));
+    }
 
-        // The second rate is given while no hand-over is under way.
-        foreach (var rate in (int[])[2, 3])
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task A_hand_over_that_the_silos_take_back_and_begin_anew_has_the_rate_of_the_last_command(int rate)
+    {
+        await using var nodes = new GrowingNodes(6, Quick(("CasPaxos:Cluster:ReplaceAfter", "00:00:20")));
+        await CreateAsync(nodes, members: 3);
+        await nodes.StartAsync(6);
+        using var changes = await ChangeWatch.OpenAsync(nodes);
+        await using (nodes.StartCommand("cluster grow --to 6 --rate 1"))
         {
-            await nodes.Silos[4].KillAsync();
-            await changes.ReachedAsync(static change => change is null);
-            await (rate == 2 ? Task.CompletedTask : nodes.RunAsync("cluster grow --to 6 --wait 0 --rate 3", 9));
-            await nodes.Silos[4].RestartAsync();
-
-            var next = await changes.ReachedAsync(static change => change is not null);
-            Assert.Equal(("self-healing", rate), (next!.By, next.RegistersPerSecond));
+            await changes.ReachedAsync(static change => change?.RegistersPerSecond == 1);
         }
+
+        await nodes.Silos[4].KillAsync();
+        await Eventually.HoldsAsync(async () => (await nodes.RunAsync("cluster history")).Contains("taken back"));
+        if (rate != 1)
+        {
+            await nodes.RunAsync($"cluster grow --to 6 --wait 0 --rate {rate}", exitCode: 9);
+        }
+
+        await nodes.Silos[4].RestartAsync();
+
+        var next = await changes.ReachedAsync(static change => change is not null);
+        Assert.Equal(("self-healing", rate), (next!.By, next.RegistersPerSecond));
     }
 
     [Theory]

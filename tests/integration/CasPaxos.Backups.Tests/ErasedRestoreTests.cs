@@ -1,6 +1,4 @@
 using CasPaxos.Increments;
-using CasPaxos.Logs.Formats;
-using CasPaxos.Logs.Rules;
 using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Forgetting;
 using CasPaxos.Orleans.Storage;
@@ -57,7 +55,7 @@ public sealed class ErasedRestoreTests : IDisposable
     public async Task An_erased_journaled_grain_gets_a_cleared_log_so_that_it_takes_over_no_older_record()
     {
         var events = new GrainKeys("shop", GrainId.Create("customer", "ada"));
-        var log = LogRootFormat.Encode(new LogRoot(Guid.NewGuid(), events.EventsName));
+        var log = ClearedLog.Encode(events.EventsName, Guid.NewGuid(), _start); // Any log would do.
         _more = [ExportLine.Of(events.Events, new(Guid.NewGuid(), 1), log)];
         await BackUpAsync(_source, minute: 0);
         await BackUpAsync(_source, minute: 10, erased: "ada");
@@ -66,6 +64,7 @@ public sealed class ErasedRestoreTests : IDisposable
 
         var stored = Assert.IsType<Outcome.Applied>(await _target.GetAsync(events.Events));
         Assert.True(ClearedLog.Is(stored.Current.Payload));
+        Assert.NotEqual(log, stored.Current.Payload.ToArray());
     }
 
     [Fact]

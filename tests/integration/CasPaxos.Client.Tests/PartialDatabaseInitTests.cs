@@ -1,4 +1,3 @@
-using CasPaxos.Orleans;
 using CasPaxos.Testing;
 using Orleans.TestingHost;
 

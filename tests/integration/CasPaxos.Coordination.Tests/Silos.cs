@@ -3,8 +3,6 @@ using CasPaxos.Orleans.Testing;
 using CasPaxos.Orleans.Tests;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 
 namespace CasPaxos.Coordination.Tests;

@@ -5,7 +5,6 @@ using CasPaxos.Testing;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace CasPaxos.Orleans.Clustering.Tests;
 

@@ -29,6 +29,7 @@ public class RegisterDatabases : IAsyncLifetime
 
     public async ValueTask DisposeAsync()
     {
+        GC.SuppressFinalize(this);
         if (_postgres is not null)
         {
             await _postgres.DisposeAsync();

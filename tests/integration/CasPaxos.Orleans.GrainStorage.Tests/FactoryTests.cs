@@ -1,6 +1,5 @@
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Orleans.Testing;
-using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 

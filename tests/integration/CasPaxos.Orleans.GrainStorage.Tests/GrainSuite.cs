@@ -23,6 +23,7 @@ public abstract class GrainSuite(SharedDatabases databases, bool service) : IAsy
 
     public async ValueTask DisposeAsync()
     {
+        GC.SuppressFinalize(this);
         if (_cluster is not null)
         {
             await _cluster.DisposeAsync();

@@ -1,10 +1,7 @@
-using System.Net;
 using CasPaxos.Changes;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
-using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 
 namespace CasPaxos.Orleans.GrainStorage.Tests;
 

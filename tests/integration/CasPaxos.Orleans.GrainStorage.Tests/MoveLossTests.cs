@@ -1,8 +1,6 @@
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Orleans.Testing;
-using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Storage;
 using Orleans.Streams.Core;

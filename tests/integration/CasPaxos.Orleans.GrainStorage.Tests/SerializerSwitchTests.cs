@@ -1,5 +1,4 @@
 using CasPaxos.Orleans.Storage;
-using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Storage;

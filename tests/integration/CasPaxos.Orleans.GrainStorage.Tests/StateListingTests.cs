@@ -1,6 +1,5 @@
 using System.Text;
 using CasPaxos.Orleans.Storage;
-using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 

@@ -6,7 +6,6 @@ using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Orleans.DurableJobs;
 
 namespace CasPaxos.Orleans.Journals.Tests;

@@ -5,7 +5,6 @@ using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Maintenance;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Orleans.EventSourcing.LogStorage;
 using Orleans.EventSourcing.StateStorage;
 using Orleans.Storage;

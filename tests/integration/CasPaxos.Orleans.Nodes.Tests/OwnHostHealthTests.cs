@@ -1,11 +1,9 @@
 using System.Collections.Concurrent;
-using System.Net;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace CasPaxos.Orleans.Nodes.Tests;

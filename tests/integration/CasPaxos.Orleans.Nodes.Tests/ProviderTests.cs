@@ -1,4 +1,3 @@
-using System.Net;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Testing;

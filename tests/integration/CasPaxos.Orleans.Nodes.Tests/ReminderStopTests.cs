@@ -1,10 +1,7 @@
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
-using CasPaxos.Registers.Acceptors;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace CasPaxos.Orleans.Nodes.Tests;
 

@@ -67,6 +67,7 @@ public class StreamCluster : IAsyncLifetime
 
     public async ValueTask DisposeAsync()
     {
+        GC.SuppressFinalize(this);
         await Cluster.DisposeAsync();
         await Nodes.DisposeAsync();
     }

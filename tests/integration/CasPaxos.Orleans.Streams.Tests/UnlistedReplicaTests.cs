@@ -7,7 +7,6 @@ using CasPaxos.Registers.Membership;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Microsoft.Extensions.Hosting;
 using Orleans.EventSourcing;
 using Orleans.Journaling;
 using Orleans.Storage;

@@ -1,9 +1,5 @@
-using System.Net;
 using System.Runtime.CompilerServices;
 using CasPaxos.Orleans.Testing;
-using CasPaxos.Testing;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Concurrency;
 using Orleans.Services;

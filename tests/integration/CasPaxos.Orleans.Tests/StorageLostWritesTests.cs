@@ -24,6 +24,7 @@ public abstract class StorageLostWritesSuite(string invariant) : IAsyncLifetime
 
     public virtual ValueTask DisposeAsync()
     {
+        GC.SuppressFinalize(this);
         _silo?.Dispose();
         return ValueTask.CompletedTask;
     }

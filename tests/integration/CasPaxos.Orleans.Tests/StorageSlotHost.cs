@@ -1,4 +1,3 @@
-using System.Globalization;
 using CasPaxos.Orleans.Hosting;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers.Acceptors;
@@ -7,7 +6,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using Orleans.Configuration;
 using Orleans.Storage;
 
 namespace CasPaxos.Orleans.Tests;

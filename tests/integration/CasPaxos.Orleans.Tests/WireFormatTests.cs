@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using CasPaxos.Orleans.Connections;
 using CasPaxos.Orleans.Testing;
-using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace CasPaxos.Orleans.Tests;

@@ -3,10 +3,8 @@ using System.Globalization;
 using System.Text;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
-using CasPaxos.Registers.Acceptors;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Orleans.Reminders;
 
 namespace CasPaxos.Orleans.Reminders.Tests;

@@ -1,12 +1,8 @@
 using System.Collections.Concurrent;
-using System.Net;
 using CasPaxos.Orleans.Clustering.Tests;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
-using Orleans.Configuration;
 
 namespace CasPaxos.Orleans.Reminders.Tests;
 

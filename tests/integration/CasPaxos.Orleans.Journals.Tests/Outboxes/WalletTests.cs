@@ -3,8 +3,6 @@ using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 using Orleans.Storage;
 
 namespace CasPaxos.Orleans.Journals.Tests.Outboxes;

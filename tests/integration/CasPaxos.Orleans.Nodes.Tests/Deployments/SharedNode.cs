@@ -1,10 +1,8 @@
 using System.Collections.Concurrent;
-using System.Net;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 
 namespace CasPaxos.Orleans.Nodes.Tests.Deployments;

@@ -1,6 +1,5 @@
 using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Direct;
-using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Membership;
 using CasPaxos.Testing;

@@ -13,6 +13,7 @@ public abstract class SharedCluster(Func<Task<IProviders>> providers, int silos 
 
     public virtual async ValueTask DisposeAsync()
     {
+        GC.SuppressFinalize(this);
         if (_cluster is { IsValueCreated: true, Value.IsCompletedSuccessfully: true })
         {
             await using var cluster = await _cluster.Value;

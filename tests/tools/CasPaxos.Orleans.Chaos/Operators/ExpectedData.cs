@@ -110,7 +110,7 @@ internal sealed class ExpectedData(Site site) : IAsyncDisposable
 
     private static string Decode(string value) => System.Text.Encoding.UTF8.GetString(Convert.FromBase64String(value));
 
-    private async Task<string> ReadAsync(GrowingNodes cluster, string workload, int id) =>
+    private static async Task<string> ReadAsync(GrowingNodes cluster, string workload, int id) =>
         (await Eventually.ReachedAsync(
             () => Site.AskAsync(cluster, workload, $"read {id}"), static answer => answer is not null))!;
 
