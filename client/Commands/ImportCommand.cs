@@ -3,6 +3,7 @@ using System.Data.Common;
 using System.Globalization;
 using CasPaxos.Changes;
 using CasPaxos.Orleans.Forgetting;
+using CasPaxos.Orleans.Storage;
 
 namespace CasPaxos.Client;
 
@@ -157,6 +158,9 @@ internal static class ImportCommand
             await report.WatchAsync(import.RunAsync(rows, context.Token), () => ImportReport.Text(import));
             await report.WatchAsync(
                 reminders.RunAsync(reminderRows, context.Token), () => ImportReport.Text(reminders));
+            exitCode = settings is { DryRun: false, IsMoving: false }
+                ? await DeactivateAsync(context, service, census)
+                : exitCode;
         }
 #pragma warning disable CA1031 // The report of the finished rows is printed in any case.
         catch (Exception failure)
@@ -169,7 +173,7 @@ internal static class ImportCommand
         var missed = context.Get(SkipUnmapped) ? [] : unmapped;
         var left = missed.Count + ((RowResult[])[RowResult.Conflict, RowResult.Refused])
             .Sum(result => import.Count(result) + reminders.Count(result));
-        exitCode = exitCode == ExitCodes.Applied && left > 0 ? ExitCodes.Refused : exitCode;
+        exitCode = exitCode is ExitCodes.Applied or ExitCodes.Problems && left > 0 ? ExitCodes.Refused : exitCode;
         await report.EndAsync(import, reminders, mappings, exitCode, reason);
         if (reason is null)
         {
@@ -178,6 +182,22 @@ internal static class ImportCommand
         }
 
         return exitCode;
+    }
+
+    /// <summary>Nodes run during an import, and their grains may have been called. Returns the exit code.</summary>
+    private static async Task<int> DeactivateAsync(CommandContext context, DirectService service, TableCensus census)
+    {
+        var types = census.Used
+            .Select(static one => new SelectedGrain(one.Service, GrainType.Create(one.Mapping.Type), Key: null));
+        if (await RestoredGrains.DeactivateAsync(service.Client, _ => Task.FromResult(types.ToHashSet()), context.Token)
+            is not { Silent: [_, ..] } silos)
+        {
+            return ExitCodes.Applied;
+        }
+
+        context.Printer.Note(
+            $"{silos.NameSilent()} confirmed the import, so grains may have missed their states. Repeat the command.");
+        return ExitCodes.Problems;
     }
 
     /// <summary>A move does not need this, because its markers keep erased grains from returning.</summary>

@@ -21,6 +21,9 @@ internal sealed class TableCensus(StateMappings mappings, HasherChoice hashers)
     /// <summary>Only with unchecked hashes can rows that lie far apart belong to one grain.</summary>
     private readonly Dictionary<(string Service, string State, int StateHash, GrainId Grain), int> _rowsOfGrain = [];
 
+    /// <summary>The mappings with a width that have a key such as 1a, which is a number and no word.</summary>
+    private readonly HashSet<StateMapping> _hexadecimal = [];
+
     private long _read;
 
     /// <summary>The number of rows so far.</summary>
@@ -63,6 +66,13 @@ internal sealed class TableCensus(StateMappings mappings, HasherChoice hashers)
         }
 
         var mapping = owner.Mapping;
+        if (FindNumber(owner) is [_, ..] word && word.Length < mapping.Digits && word.All(char.IsLetter)
+            && !_hexadecimal.Contains(mapping))
+        {
+            return $"its key may be the word '{word}', which the width {mapping.Digits} would pad with zeros. Copy " +
+                "the states of this type by their ids, in an online migration";
+        }
+
         if (mapping.Class == StateMapping.AnyClass
             || _classes.GetValueOrDefault((row.ServiceId, mapping)) is not { Count: > 1 } classes)
         {
@@ -84,6 +94,13 @@ internal sealed class TableCensus(StateMappings mappings, HasherChoice hashers)
                 .Distinct().Order(StringComparer.Ordinal))
             : null;
 
+    /// <summary>Returns a key without its leading zeros, if its mapping has padded it as a number.</summary>
+    private static string? FindNumber(RowOwner owner) => owner is { Mapping.Digits: not null, Grain: { } grain }
+        && $"{grain.Key}".Split('+')[0] is var number && number.All(char.IsAsciiHexDigit)
+        && number.Length == owner.Mapping.Digits
+            ? number.TrimStart('0')
+            : null;
+
     private void Add(StockRow row)
     {
         Interlocked.Increment(ref _read);
@@ -103,6 +120,11 @@ internal sealed class TableCensus(StateMappings mappings, HasherChoice hashers)
         if (StateMappings.Choose(owners).Owner is not { } owner)
         {
             return;
+        }
+
+        if (FindNumber(owner) is { } number && number.Any(char.IsLetter) && number.Any(char.IsDigit))
+        {
+            _hexadecimal.Add(owner.Mapping);
         }
 
         _mapped.TryAdd((row.ServiceId, owner.Mapping), []);

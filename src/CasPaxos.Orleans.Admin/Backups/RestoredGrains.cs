@@ -15,14 +15,18 @@ internal static class RestoredGrains
             {
                 await ErasedGrains.InheritAsync(registers, [summary.File, .. options.Later], stop);
                 await ErasureMarkers.WriteAsync(registers, file, options, stop);
-                summary.Silos = await DeactivateAsync(registers, file, options, stop);
+                summary.Silos = await DeactivateAsync(
+                    registers, known => ListTypesAsync(file, options, known, stop), stop);
             },
         };
 
     /// <summary>A grain that was called before its state arrived would go on without that.</summary>
+    /// <param name="registers">The cluster.</param>
+    /// <param name="listTypes">Gets the types that silos know, and returns those that have got states.</param>
+    /// <param name="stop">Stops waiting.</param>
     /// <returns>The worst answer; null if no silo of these grains has ever run here.</returns>
-    private static async Task<DeactivatedSilos?> DeactivateAsync(
-        RegisterClient registers, Stream file, ImportOptions options, CancellationToken stop)
+    public static async Task<DeactivatedSilos?> DeactivateAsync(
+        RegisterClient registers, Func<HashSet<string>, Task<HashSet<SelectedGrain>>> listTypes, CancellationToken stop)
     {
         var declared = (await DeclaredKeys.In(registers).ReadAsync(stop)).Value?.Keys ?? [];
         var services = await ListStartedAsync(registers, declared, stop);
@@ -31,9 +35,7 @@ internal static class RestoredGrains
             return null;
         }
 
-        var types = new HashSet<SelectedGrain>();
-        var known = declared.Select(static key => key.Type).ToHashSet();
-        await FileGrains.VisitAsync(file, options, (_, owner) => types.UnionWith(ListTypes(owner, known)), stop);
+        var types = await listTypes([.. declared.Select(static key => key.Type)]);
         var (deactivation, answers) = (new Deactivation(registers), new List<DeactivatedSilos>());
         foreach (var some in types.Where(type => services.Contains(type.Service)).Chunk(UndoNotices.CountMax / 2))
         {
@@ -42,6 +44,14 @@ internal static class RestoredGrains
 
         return answers is [] ? null : new(
             answers.Min(static one => one.Confirmed), [.. answers.SelectMany(static one => one.Silent).Distinct()]);
+    }
+
+    private static async Task<HashSet<SelectedGrain>> ListTypesAsync(
+        Stream file, ImportOptions options, HashSet<string> known, CancellationToken stop)
+    {
+        var types = new HashSet<SelectedGrain>();
+        await FileGrains.VisitAsync(file, options, (_, owner) => types.UnionWith(ListTypes(owner, known)), stop);
+        return types;
     }
 
     /// <summary>Unless a silo knows the longer type, a slash is part of a key. Each key would cost a notice.</summary>

@@ -51,6 +51,12 @@ public sealed class ImportMappingTests
         Assert.Equal("plan town", await RunAsync(rows[2..], ["plan=plan:integer", "town=town:string"]));
     }
 
+    [Theory]
+    [InlineData("4321", "town Refused")]
+    [InlineData("432a", "town town")]
+    public async Task A_width_pads_a_word_only_among_hexadecimal_numbers(string other, string expected) => Assert.Equal(
+        expected, await RunAsync([Row("town", $"0{other}"), Row("town", "ada")], ["town=town:string-lower/5"]));
+
     [Fact]
     public async Task The_rows_of_a_type_with_a_hasher_of_its_own_are_not_outdated()
     {

@@ -101,14 +101,7 @@ public sealed class WholeImportTests
         var careless = await RunAsync(
             replica, [.. import, "--state", "tariff=tariff:integer", "--skip-unmapped", "--skip-reminders"]);
 
-        var imported = await RunAsync(replica, [.. import, .. Mappings]);
-        var again = await RunAsync(replica, [.. import, .. Mappings]);
-
-        Assert.Equal((2, 2, "0"), (stranger.ExitCode, careless.ExitCode, careless.Field("created")));
-        Assert.Contains($"'{AdoNetSource.Service}'", stranger.Errors);
-        Assert.True(imported.ExitCode == 0, imported.ToString());
-        Assert.Equal(("3", imported.Field("created")), (imported.Field("outdated"), again.Field("same")));
-        Assert.Equal(3, again.Json.GetProperty("reminders").GetProperty("same").GetInt32());
+        // Nodes run during an import, so grains may be active without their states.
         await using var silo = await AdoNetSource.StartSiloAsync(silo =>
         {
             var patience = TimeSpan.FromSeconds(30); // For a busy machine.
@@ -126,6 +119,16 @@ public sealed class WholeImportTests
                 });
             }
         });
+        Assert.NotEqual(expected, await ReadAsync(silo));
+
+        var imported = await RunAsync(replica, [.. import, .. Mappings]);
+        var again = await RunAsync(replica, [.. import, .. Mappings]);
+
+        Assert.Equal((2, 2, "0"), (stranger.ExitCode, careless.ExitCode, careless.Field("created")));
+        Assert.Contains($"'{AdoNetSource.Service}'", stranger.Errors);
+        Assert.True(imported.ExitCode == 0, imported.ToString());
+        Assert.Equal(("3", imported.Field("created")), (imported.Field("outdated"), again.Field("same")));
+        Assert.Equal(3, again.Json.GetProperty("reminders").GetProperty("same").GetInt32());
         Assert.Equal(expected, await ReadAsync(silo));
     }
 
