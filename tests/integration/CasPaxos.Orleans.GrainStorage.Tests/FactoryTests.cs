@@ -1,6 +1,5 @@
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Orleans.Testing;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
 namespace CasPaxos.Orleans.GrainStorage.Tests;

@@ -1,7 +1,6 @@
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 using Orleans.Storage;
 
 namespace CasPaxos.Orleans.GrainStorage.Tests;

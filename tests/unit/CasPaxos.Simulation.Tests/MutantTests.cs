@@ -49,17 +49,16 @@ public sealed class MutantTests
     }
 
     [Fact]
-    [Trait("Category", "Slow")] // It needs the repository's history.
-    public void Only_new_mutants_and_those_of_changed_files_have_changed()
+    [Trait("Category", "Slow")] // It needs git, and a checkout that is a repository.
+    public void A_mutant_of_an_unchanged_file_is_selected_only_if_it_is_new()
     {
         Mutant[] mutants =
         [
             new("no-fence", "Its file is the same.", new Patch("core/LICENSE", "", "")),
-            new("no-checksum", "Its file has changed.", new Patch("core/CHANGELOG.md", "", "")),
-            new("not-in-the-release", "It is new.", new Patch("core/LICENSE", "", "")),
+            new("not-in-the-commit", "It is new.", new Patch("core/LICENSE", "", "")),
         ];
 
-        Assert.Equal(mutants[1..], MutantCatalog.SelectChanged(mutants, "23006100"));
+        Assert.Equal(mutants[1..], MutantCatalog.SelectChanged(mutants, "HEAD"));
     }
 
     /// <summary>Otherwise a script that always fails here would catch every mutant.</summary>

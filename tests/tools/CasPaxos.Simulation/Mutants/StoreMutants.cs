@@ -52,7 +52,8 @@ internal static class StoreMutants
             "promises-not-listed",
             "Rows that hold only a promise are not listed.",
             "Members",
-            new Patch("stores/StoreDisk.cs", "row => !(row.Key", "row => !row.Value.Accepted.IsZero && !(row.Key")),
+            new Patch("stores/StoreDisk.cs", "row => !(row.Key", "row => !row.Value.Accepted.IsZero && !(row.Key"))
+            with { From = ClusterRun.FirstSeedOf("Members") + 30 },
         Of(
             "listed-before-the-fence",
             "The registers are listed as they were before the change began.",
