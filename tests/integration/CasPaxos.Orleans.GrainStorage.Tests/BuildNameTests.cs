@@ -3,7 +3,6 @@ using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
 using CasPaxos.Simulation;
 using CasPaxos.Testing;
-using Microsoft.Extensions.Logging;
 using Orleans.EventSourcing;
 using Orleans.EventSourcing.LogStorage;
 using Orleans.Storage;

@@ -1,6 +1,5 @@
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Orleans.Testing;
-using Microsoft.Extensions.Hosting;
 
 namespace CasPaxos.Orleans.GrainStorage.Tests;
 
