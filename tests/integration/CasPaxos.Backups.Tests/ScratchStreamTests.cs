@@ -10,6 +10,22 @@ public sealed class ScratchStreamTests : IDisposable
     public void Dispose() => _scope.Dispose();
 
     [Fact]
+    public void Several_threads_read_at_once()
+    {
+        var written = new byte[1 << 20];
+        new Random(7).NextBytes(written);
+        using var file = ScratchFile.Create();
+        file.Write(written);
+
+        Parallel.For(0, 200, _ =>
+        {
+            var read = new byte[written.Length];
+            Assert.Equal(read.Length, file.ReadAt(read, offset: 0));
+            Assert.True(read.SequenceEqual(written));
+        });
+    }
+
+    [Fact]
     public void Any_range_is_read_as_it_was_written()
     {
         var random = new Random(1);

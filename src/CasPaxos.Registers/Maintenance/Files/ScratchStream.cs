@@ -19,6 +19,9 @@ internal sealed class ScratchStream(FileStream file) : Stream
     private readonly SafeFileHandle _handle = file.SafeFileHandle;
     private readonly Aes _cipher = NewCipher();
 
+    /// <summary>The cipher refuses concurrent calls.</summary>
+    private readonly Lock _gate = new();
+
     public override bool CanRead => true;
 
     public override bool CanSeek => true;
@@ -132,7 +135,11 @@ internal sealed class ScratchStream(FileStream file) : Stream
                 counters[half + 1] = 0;
             }
 
-            _cipher.EncryptEcb(pad, pad, PaddingMode.None);
+            lock (_gate)
+            {
+                _cipher.EncryptEcb(pad, pad, PaddingMode.None);
+            }
+
             Xor(text[..length], pad[skipped..]);
             text = text[length..];
             offset += length;
