@@ -88,10 +88,11 @@ internal sealed class Reachability<TSilo>(TimeSpan limit)
     {
         var gap = now - _checkedAt ?? TimeSpan.MaxValue;
         _checkedAt = now;
-        if (gap > WatchTime.GapMax)
+        _lateAt = gap > WatchTime.GapMax ? now : _lateAt;
+        var areMostAway = ReachRules.AreMost(CountUnreachable(now), _peers + 1);
+        if (gap > WatchTime.GapMax || (areMostAway && !IsSteady(now)))
         {
             // Only the gap is left out. A busy machine has one again and again, and would never reach the limit.
-            _lateAt = now;
             foreach (var doubt in _doubts.Values)
             {
                 doubt.CountsFrom = Postpone(doubt.CountsFrom, gap, now);
@@ -100,7 +101,7 @@ internal sealed class Reachability<TSilo>(TimeSpan limit)
         }
 
         // After an outage, the peers that are back last must not seem to have been away alone.
-        if (gap > ReachRules.OutageMin || (IsSteady(now) && ReachRules.AreMost(CountUnreachable(now), _peers + 1)))
+        if (gap > ReachRules.OutageMin || (areMostAway && IsSteady(now)))
         {
             _countsFrom = now;
         }

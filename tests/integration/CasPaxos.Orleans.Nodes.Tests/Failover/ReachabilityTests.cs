@@ -59,6 +59,19 @@ public sealed class ReachabilityTests
         Assert.Equal('a', Assert.Single(_view.FindUseless(_now)));
     }
 
+    [Fact]
+    public void The_time_between_close_stalls_does_not_count_while_most_peers_are_silent()
+    {
+        for (var stalls = 0; stalls < 20; stalls++)
+        {
+            Pass(4, "abc");
+            _now += TimeSpan.FromSeconds(6);
+        }
+
+        Pass(7, "a");
+        Assert.Empty(_view.FindUseless(_now));
+    }
+
     [Theory]
     [InlineData(6, 7)]
     [InlineData(20, 46)]
