@@ -107,7 +107,8 @@ internal static class ImportCommand
             "Copies grain states, stream subscriptions and reminders from Orleans' ADO.NET tables into registers. " +
             "Needs --direct. Creates registers that do not exist. Reports registers that " +
             "contain another state, and does not change them. After an interruption, run it again to continue. With " +
-            "--service-id, imports only the rows of that service. Exit code 0 if no row is left, otherwise 2.")
+            "--service-id, imports only the rows of that service. Exit code 0 if no row is left, otherwise 2. " +
+            "Exit code 9 if a silo does not confirm that it has deactivated the grains.")
         {
             From, State, Exact, Hasher, DryRun, Overwrite, SkipUnmapped, SkipReminders, AnyHash, AnySerializer,
             KeyPrefix, Storage, ValueBytesMax,
@@ -196,7 +197,8 @@ internal static class ImportCommand
         }
 
         context.Printer.Note(
-            $"{silos.NameSilent()} confirmed the import, so grains may have missed their states. Repeat the command.");
+            $"{silos.NameSilent()} confirmed the import. Restart the silos that still run, because their grains may " +
+            "have missed their states.");
         return ExitCodes.Problems;
     }
 

@@ -1,5 +1,6 @@
 using CasPaxos.Changes;
 using CasPaxos.Orleans.Forgetting;
+using CasPaxos.Orleans.Moving;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
@@ -26,7 +27,10 @@ internal static class ErasureMarkers
         foreach (var keys in owners.DistinctBy(static one => (one.Service, one.Id))
             .Select(static one => new GrainKeys(one.Service, one.Id)))
         {
-            var rule = await new ForgetPlan(registers, keys).ReadRuleAsync(stop);
+            // Grains still write to the source of a prepared move, and a marker would hide these states later.
+            var moves = (await MoveRecord.ListAsync(registers, keys.Service, stop)).Select(static move => move.Record)
+                .Where(static move => move.Stage != MoveStage.Prepared).ToList();
+            var rule = new ForgetRule(keys, moves, Guid.NewGuid(), registers.Time.GetUtcNow());
             var markers = rule.ListGrainMarkers().ToDictionary(static one => one.Key, static one => one.Marker!);
             if (options.Withheld.Contains(keys.Events.Text))
             {

@@ -38,6 +38,7 @@ public sealed class WholeImportTests
     private readonly Guid[] _ids = [.. Enumerable.Range(0, 6).Select(static _ => Guid.NewGuid())];
 
     [Fact]
+    [Trait("Category", "Long")]
     public async Task Every_grain_finds_what_it_had_on_PostgreSQL()
     {
         Skip.For(PostgresBinaries.SkipReason);
@@ -104,22 +105,23 @@ public sealed class WholeImportTests
         // Nodes run during an import, so grains may be active without their states.
         await using var silo = await AdoNetSource.StartSiloAsync(silo =>
         {
-            var patience = TimeSpan.FromSeconds(30); // For a busy machine.
             silo.AddMemoryStreams(BuyerGrain.Streams).UseCasPaxosReminders(options =>
             {
                 options.ConnectionStrings.Add(replica);
-                options.Timeout = patience;
+                options.Timeout = TimeSpan.FromSeconds(30); // For a busy machine.
             });
+            silo.AddCasPaxos(options => options.Slots.Add(new() { ConnectionString = replica }));
             foreach (var name in (string[])["Default", "PubSubStore", "towns"])
             {
-                silo.AddCasPaxosGrainStorage(name, options =>
-                {
-                    options.ConnectionStrings.Add(replica);
-                    options.Timeout = patience;
-                });
+                silo.AddCasPaxosGrainStorage(name, options => options.Timeout = TimeSpan.FromSeconds(30));
             }
         });
         Assert.NotEqual(expected, await ReadAsync(silo));
+
+        // Its membership is kept elsewhere, so only its declared classes show that it has run.
+        await Eventually.ReachedAsync(
+            () => RunAsync(replica, [.. import, "--state", "tariff=unknown:integer", "--dry-run"]),
+            static result => $"{result}".Contains("The silos have no grain type", StringComparison.Ordinal));
 
         var imported = await RunAsync(replica, [.. import, .. Mappings]);
         var again = await RunAsync(replica, [.. import, .. Mappings]);
@@ -129,7 +131,7 @@ public sealed class WholeImportTests
         Assert.True(imported.ExitCode == 0, imported.ToString());
         Assert.Equal(("3", imported.Field("created")), (imported.Field("outdated"), again.Field("same")));
         Assert.Equal(3, again.Json.GetProperty("reminders").GetProperty("same").GetInt32());
-        Assert.Equal(expected, await ReadAsync(silo));
+        await Eventually.ReachedAsync(() => ReadAsync(silo), found => found.SequenceEqual(expected));
     }
 
     private async Task FillAsync(string invariant, string database)
