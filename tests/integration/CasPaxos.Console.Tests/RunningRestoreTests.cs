@@ -154,6 +154,5 @@ public sealed class RunningRestoreTests : IDisposable
         })
         .AddCasPaxosStreams("events", options => options.Queues = queues)
         .AddCasPaxosView<CrateDb>("crates", version: 1, map => map.State<ICrateGrain, List<string>, CrateRow>(
-            "owners", (id, owners) => [new(id.Key.ToString(), string.Concat(owners))])),
-        isPatient: false);
+            "owners", (id, owners) => [new(id.Key.ToString(), string.Concat(owners))])));
 }

@@ -79,6 +79,7 @@ public sealed class SharedDatabaseTests(SharedServer shared)
 
     /// <summary>Only this store refuses poolers. The other one works behind them, which its ProxySuite tests.</summary>
     [Theory]
+    [Trait("Category", "Slow")] // Only those runs install PgBouncer.
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_pooler_that_was_refused_keeps_nothing_of_ours_in_its_sessions(bool byDataSource)

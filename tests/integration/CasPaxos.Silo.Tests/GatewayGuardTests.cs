@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Acceptors;
 using CasPaxos.Orleans.Wire;
+using CasPaxos.Postgres;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Testing;
@@ -145,14 +146,18 @@ public sealed class GatewayGuardTests(SiloFixture silo)
     {
         SiloFixture.Need();
         const string Key = "promised-to-an-attacker";
+
+        // Other tests raise the epoch, and the fixture keeps the first one.
+        await using var cluster = await PostgresCluster.OpenAsync(
+            silo.Postgres.ConnectionStrings, PatientOptions.Acceptors);
         await using var client = await OrleansClient.ConnectAsync(silo.Silos.Gateways[0]);
         var acceptor = client.Grains.GetGrain<IAcceptorGrain>("0/0");
         client.PassFor("hosted-anything");
 
         acceptor.AskAsync(Guid.NewGuid(), new AcceptorBatch
         {
-            Incarnation = silo.Postgres.Cluster.Configuration.Incarnations[0],
-            Epoch = silo.Postgres.Cluster.Configuration.Epoch,
+            Incarnation = cluster.Configuration.Incarnations[0],
+            Epoch = cluster.Configuration.Epoch,
             Calls =
             [
                 new AcceptorCallMessage(
@@ -166,8 +171,8 @@ public sealed class GatewayGuardTests(SiloFixture silo)
 
         async Task<bool> IsPromisedAsync()
         {
-            var page = await silo.Postgres.Cluster.Acceptors[0].ScanAsync(
-                new ScanRequest(silo.Postgres.Cluster.Configuration.Epoch, Key, null, 1), CancellationToken.None);
+            var page = await cluster.Acceptors[0].ScanAsync(
+                new ScanRequest(cluster.Configuration.Epoch, Key, null, 1), CancellationToken.None);
             return page.Rows.Count > 0;
         }
     }

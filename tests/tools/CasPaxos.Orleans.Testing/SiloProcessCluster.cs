@@ -219,7 +219,7 @@ public partial class SiloProcessCluster(SiloProcessClusterOptions options) : IAs
     private async Task StartOnAsync(PostgresTestCluster postgres)
     {
         MembershipConnectionString = options.MembershipConnectionString
-            ?? postgres.Servers[0].ConnectionString($"membership_{Guid.NewGuid():n}");
+            ?? $"{postgres.ConnectionStrings[0]};Database=membership_{Guid.NewGuid():n}";
         var settings = postgres.ConnectionStrings.Index()
             .ToDictionary(static slot => $"CasPaxos:Slots:{slot.Index}:ConnectionString", static slot => slot.Item);
         settings["Silo:Clustering"] = nameof(ClusteringKind.CasPaxos);

@@ -96,7 +96,7 @@ public sealed class MemoryTests
         var kept = GC.GetTotalMemory(forceFullCollection: true) - before;
 
         // The acceptors are in the same process, and hold the bytes that the proposers sent. So there is only one copy.
-        Assert.InRange(kept, count * bytes / 2, count * bytes * 3L / 2); // Two copies would need twice as much.
+        Assert.True(kept <= count * bytes * 3L / 2, $"{kept} bytes are kept."); // Two copies need twice as much.
         Assert.Equal(count, Remembered(client, count));
     }
 

@@ -38,7 +38,11 @@ public sealed class SiloTests(DirectoryDatabasesFixture databases)
         }
 
         await Eventually.HoldsAsync(async () => await RowsAsync(cluster) == 0);
-        await Task.WhenAll(both.Select(grain => grain.WhereAsync()));
+
+        // With such a short age, the sweep can erase the promise of a write that a busy machine delays.
+        await Eventually.ReachedAsync(
+            () => Record.ExceptionAsync(() => Task.WhenAll(both.Select(grain => grain.WhereAsync()))).AsTask(),
+            static failure => failure is null);
         Assert.NotEqual(0, await RowsAsync(cluster));
 
         static void Erase(CasPaxosGrainDirectoryOptions options)

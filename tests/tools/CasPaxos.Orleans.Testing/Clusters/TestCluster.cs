@@ -14,6 +14,9 @@ public sealed class TestCluster : IAsyncDisposable
     private readonly ConcurrentDictionary<int, TestSilo> _latest = [];
     private readonly ConcurrentStack<TestSilo> _built = [];
     private readonly ConcurrentDictionary<int, string> _addresses = [];
+
+    /// <summary>Its own, because a scope may have several clusters.</summary>
+    private readonly Lazy<string> _folder;
     private IClusterClient? _client;
 
     /// <summary>Starts nothing.</summary>
@@ -24,6 +27,7 @@ public sealed class TestCluster : IAsyncDisposable
         Spec = spec;
         Configure = spec.Configure;
         Scope = scope ?? new TestScope();
+        _folder = new(Scope.NewFolder);
         Scope.AddSilo(_built, _ => StopAsync(_built));
         Initialize = spec.Store.NeedsInit ? static first => first.InitializeCasPaxosAsync() : null;
     }
@@ -87,7 +91,7 @@ public sealed class TestCluster : IAsyncDisposable
     public string AddressOf(int node) => _addresses.GetOrAdd(node, _ => $"http://127.0.0.1:{Scope.NextPort()}");
 
     /// <summary>Returns the folder of a node's store.</summary>
-    public string DataOf(int node) => Scope.PathOf($"{node}");
+    public string DataOf(int node) => Path.Combine(_folder.Value, $"{node}");
 
     /// <summary>Builds a silo, and does not start it.</summary>
     /// <param name="number">No running silo may have it.</param>
@@ -210,9 +214,7 @@ public static class TestScopeExtensions
     /// <param name="scope">It stops the silo.</param>
     /// <param name="configure">Adds providers and options.</param>
     /// <param name="folder">The data of its node; null for a new folder.</param>
-    /// <param name="isPatient">False for the timeouts of the product and of Orleans.</param>
     public static async Task<TestSilo> StartSiloAsync(
-        this TestScope scope, Action<ISiloBuilder> configure, string? folder = null, bool isPatient = true) =>
-        (await scope.StartClusterAsync(
-            new() { Store = new TestStore.Sqlite(folder), IsPatient = isPatient, Configure = configure })).Silo;
+        this TestScope scope, Action<ISiloBuilder> configure, string? folder = null) =>
+        (await scope.StartClusterAsync(new() { Store = new TestStore.Sqlite(folder), Configure = configure })).Silo;
 }
