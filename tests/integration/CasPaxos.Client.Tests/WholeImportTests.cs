@@ -31,7 +31,7 @@ public sealed class WholeImportTests
     [
         "--state", "state=purchase:guid:Purchase", "--state", "state=buyer:guid:List[String]",
         "--state", "tariff=tariff:integer", "--state", "town=postcode:string/5",
-        "--state", "note=integernote:integer", "--state", "note=guidcompoundnote:guid+string",
+        "--state", "note=integernote:integer:*", "--state", "note=guidcompoundnote:guid+string:*",
         "--hasher", "default", "--hasher", "town=orleans3",
     ];
 

@@ -234,7 +234,8 @@ public partial class SiloProcessCluster(SiloProcessClusterOptions options) : IAs
         for (var number = 0; number < options.Silos; number++)
         {
             Apply(AddSilo(), settings);
-            Configure(Silos[number], number < postgres.Servers.Count ? [("CasPaxos:Slot", Text(number))] : []);
+            var hasSlot = number < postgres.ConnectionStrings.Count;
+            Configure(Silos[number], hasSlot ? [("CasPaxos:Slot", Text(number))] : []);
         }
 
         await StartAsync();
