@@ -179,6 +179,19 @@ public sealed class Configuration
     }
 
     /// <summary>
+    /// Gives a slot the new incarnation of its rejoining store. That store answers nothing yet, so each quorum is also
+    /// one of this epoch, and no joint configuration is needed (rule R3).
+    /// </summary>
+    /// <exception cref="InvalidOperationException">A change is under way.</exception>
+    /// <exception cref="ArgumentException">There is no such slot.</exception>
+    internal Configuration Reincarnate(int slot, Guid incarnation)
+    {
+        CheckStable();
+        CheckHas(slot);
+        return Next(Members.SetItem(slot, Members[slot] with { Incarnation = incarnation }), Halves, Floors);
+    }
+
+    /// <summary>
     /// Makes new registers begin above a version, for an import from another cluster (rule 19). Slots and quorums stay,
     /// so this needs no joint configuration.
     /// </summary>

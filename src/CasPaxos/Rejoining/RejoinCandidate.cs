@@ -1,0 +1,23 @@
+namespace CasPaxos.Rejoining;
+
+/// <summary>The database that a new connection finds at the address of a replica.</summary>
+/// <param name="ClusterId">The cluster in its identity.</param>
+/// <param name="Incarnation">The incarnation in its identity.</param>
+/// <param name="Epoch">The newest epoch that it has adopted; 0 for none.</param>
+/// <param name="Start">
+/// Names one run of one server with one set of tables. So it differs on every copy, and after every loss of commits.
+/// </param>
+internal sealed record RejoinCandidate(Guid ClusterId, Guid Incarnation, long Epoch, string Start)
+{
+    /// <summary>True if it cannot serve as it is, because it is on another server, is old, or has a claim.</summary>
+    public bool IsSpent { get; init; }
+
+    /// <summary>Why its server must not be written to, such as a read-only standby; null if it may.</summary>
+    public string? ServerProblem { get; init; }
+
+    /// <summary>Its claim; null for none.</summary>
+    public RejoinClaim? Claim { get; init; }
+
+    /// <summary>Changes while a dump is still being loaded, or another server's commits still arrive.</summary>
+    public string Revision { get; init; } = "";
+}
