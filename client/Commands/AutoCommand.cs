@@ -36,7 +36,8 @@ internal static class AutoCommand
 
     public static Command Create() => CommandLineProgram.Of(
         "auto",
-        "Shows whether the cluster replaces lost nodes by itself, with its zones and spares. Or changes this.",
+        "Shows whether the cluster replaces lost nodes and lets promoted databases rejoin by itself, with its zones " +
+        "and spares. Or changes this.",
         RunAsync,
         Action,
         For,
@@ -64,6 +65,11 @@ internal static class AutoCommand
         var record = await new MembershipChanges(service.Client, new()).ReadAsync(context.Token);
         var view = await new HealingSurvey(service.StatusOfAsync, service.FindNode)
             .TakeAsync(record, healing.Spares, context.Token);
+        if (!view.Members.Any(static member => member.IsNode))
+        {
+            healing = healing with { On = healing.On ?? true }; // Databases rejoin unless it was turned off.
+        }
+
         var (now, nodes) = (TimeProvider.System.GetUtcNow(), Describe(view, healing).ToList());
         var pausedUntil = healing.PausedUntil > now ? healing.PausedUntil : null;
         var table = new TextTable("ADDRESS", "ROLE", "STATE", "ZONE");
@@ -120,9 +126,13 @@ internal static class AutoCommand
         if (!view.Members.All(static member => member.IsNode))
         {
             yield return "Only nodes are replaced without a command. A lost database needs 'caspaxos cluster replace'.";
+            yield return healing.AllowsRejoin(TimeProvider.System.GetUtcNow())
+                ? "A promoted or restored database of PostgreSQL, MariaDB or MySQL rejoins by itself."
+                : "A promoted or restored database does not rejoin now.";
         }
 
-        if (healing.On == true && !Describe(view, healing).Any(static node => node.State == "ready"))
+        if (healing.On == true && view.Members.Any(static member => member.IsNode)
+            && !Describe(view, healing).Any(static node => node.State == "ready"))
         {
             yield return "No spare is ready, so a dead node is not replaced. One that returns empty is filled again.";
         }

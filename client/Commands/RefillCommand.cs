@@ -4,6 +4,7 @@ using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Databases;
 using CasPaxos.Registers.Membership;
+using CasPaxos.Registers.Rejoining;
 using CasPaxos.Registers.Slots;
 using static CasPaxos.Client.ChangeOptions;
 using static CasPaxos.Client.CommandLineProgram;
@@ -56,6 +57,16 @@ internal static class RefillCommand
             context,
             async (service, changes, report) =>
             {
+                // A script that follows each failover with a refill must not fail because the silos were faster.
+                var record = await ClusterCommand.DecideAsync(changes.ReadAsync(context.Token));
+                if (Rejoiner.IsFenceOf(record, slot)
+                    && (await service.StatusOfAsync(record.Configuration, slot, context.Token)).Serves)
+                {
+                    context.Printer.Note($"Replica {slot} has rejoined by itself, so nothing was changed.");
+                    report.Members(record);
+                    return;
+                }
+
                 using var store = owner is null ? Find(service, slot) : service.FindNewMember(owner);
                 await CheckNeedAsync(context, service, store, slot);
                 store.AllowRefill();

@@ -1,6 +1,7 @@
 -- The tables of one acceptor. One database is one slot of one cluster. Each register is a row. The init runs this
--- script in one transaction with functions.sql, single.sql, configuration.sql, probe.sql, role.sql, openings.sql and
--- client.sql, and adds the identity row. It fails if the schema exists, because no acceptor may be initialised twice.
+-- script in one transaction with functions.sql, single.sql, configuration.sql, probe.sql, role.sql, openings.sql,
+-- rejoin.sql and client.sql, and adds the identity row. It fails if the schema exists, because no acceptor may be
+-- initialised twice.
 
 CREATE SCHEMA caspaxos;
 

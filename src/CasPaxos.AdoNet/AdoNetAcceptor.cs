@@ -69,6 +69,9 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
     /// <summary>Never 0, which stands for no generation in a read.</summary>
     public static long NewGeneration() => BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) | 1;
 
+    /// <summary>Returns the bytes that a row needs in a command.</summary>
+    public static long BytesOf(RegisterKey key, int recordBytes) => RowBytes + (key.Text.Length * 3L) + recordBytes;
+
     public async Task<IReadOnlyList<AcceptorReply>> AskAsync(
         IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken)
     {
@@ -223,8 +226,8 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
     private AcceptorUnavailableException Refuse(string reason, Exception? cause = null) =>
         new($"{_place} refuses to serve: {reason}", mayHaveTakenEffect: false, cause);
 
-    private static long BytesOf(AcceptorCall call) => RowBytes + (call.Key.Text.Length * 3L)
-        + (call.Request is AcceptorRequest.Accept accept ? accept.Value.Length : 0);
+    private static long BytesOf(AcceptorCall call) =>
+        BytesOf(call.Key, call.Request is AcceptorRequest.Accept accept ? accept.Value.Length : 0);
 
     /// <summary>Sends a batch in as many commands as the server needs.</summary>
     private async Task<IReadOnlyList<AcceptorReply>> AskAsync(ReplicaSession session, IReadOnlyList<AcceptorCall> batch)

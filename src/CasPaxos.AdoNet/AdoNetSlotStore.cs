@@ -2,6 +2,7 @@ using System.Data.Common;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.ChangeLogs;
 using CasPaxos.Registers.Databases;
+using CasPaxos.Registers.Rejoining;
 using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.AdoNet;
@@ -11,7 +12,7 @@ namespace CasPaxos.AdoNet;
 /// <param name="slot">The slot's number, or the position of the database in the application's list.</param>
 /// <param name="limits">Limits.</param>
 internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetLimits limits)
-    : IRefillableStore, IChangeLogStore
+    : IRefillableStore, IRejoinableStore, IChangeLogStore
 {
     private const string HowToClear = "drop the tables caspaxos_head, caspaxos_register and caspaxos_mark";
 
@@ -26,6 +27,9 @@ internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetL
     public string Address => database.Address;
 
     public Guid? Incarnation => null;
+
+    /// <summary>A rejoin has never run on a real SQL Server.</summary>
+    public bool CanRejoin => database.Dialect is MySqlDialect;
 
     private string Place => PlaceOf(slot);
 
@@ -49,15 +53,15 @@ internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetL
 
     public async Task<SlotFacts> ProbeAsync(CancellationToken cancellationToken)
     {
-        var facts = new SlotFacts(slot, Place) { HowToClear = HowToClear };
         try
         {
-            return await RunAsync(session => ProbeAsync(session, facts), limits.AnswerTimeout, cancellationToken);
+            return (await RunAsync(ExamineAsync, limits.AnswerTimeout, cancellationToken)).Facts;
         }
         catch (Exception failure) when (IsTrouble(failure, cancellationToken))
         {
-            return facts with
+            return new(slot, Place)
             {
+                HowToClear = HowToClear,
                 Problem = AdoNetFailures.Describe(Place, failure, mayHaveTakenEffect: false).Message,
                 IsRefusing =
                     failure is InvalidDataException || database.Dialect.IsRefusal(AdoNetDriver.NumberOf(failure)),
@@ -115,6 +119,8 @@ internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetL
         };
     }
 
+    public IRejoinTables OpenForRejoin() => new AdoNetRejoin(this);
+
     /// <summary>Prepares to read the membership, as a client does.</summary>
     public AdoNetMembershipReader OpenForClient() => new(database, limits, new SlotFacts(slot, Place));
 
@@ -128,14 +134,16 @@ internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetL
 
     private string PlaceOf(int number) => $"Replica {number} at {Address}";
 
-    private async Task<SlotFacts> ProbeAsync(ReplicaSession session, SlotFacts facts)
+    /// <summary>Probes the database of a connection. The head is null if it has none.</summary>
+    public async Task<(SlotFacts Facts, Head? Head)> ExamineAsync(ReplicaSession session)
     {
         var server = session.Server;
         var head = server.Tables == SqlServerState.TablesOfReplica ? await session.Tables.FindHeadAsync() : null;
         var problem = server.Problem
             ?? (head?.State.PutBack is { } why ? $"{why} {DatabaseFailures.HowToRefill}" : null);
-        return facts with
+        var facts = new SlotFacts(slot, Place)
         {
+            HowToClear = HowToClear,
             Problem = problem is null ? null : $"{Place}: {problem}",
             ProblemMayPass = server.Unsuitable is null,
             ServerProblem = server.Problem,
@@ -145,6 +153,7 @@ internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetL
             Identity = HeadGuard.IdentityOf(head, server),
             Opening = head is null ? null : new(head.State.Start == server.Start, head.State.PutBack, head.Marks),
         };
+        return (facts, head);
     }
 
     /// <summary>
@@ -209,10 +218,24 @@ internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetL
     private ClusterException Contested() =>
         new($"{Place}: another command has initialised it at the same time. Run only one.");
 
+    /// <summary>Runs a step that changes nothing, on any server.</summary>
+    /// <exception cref="AcceptorUnavailableException">It has failed.</exception>
+    public async Task<T> ReadAsync<T>(Func<ReplicaSession, Task<T>> step, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await RunAsync(step, limits.AnswerTimeout, cancellationToken);
+        }
+        catch (Exception failure) when (IsTrouble(failure, cancellationToken))
+        {
+            throw AdoNetFailures.Describe(Place, failure, mayHaveTakenEffect: false);
+        }
+    }
+
     /// <param name="step">Changes the database.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     /// <param name="rights">Says which rights the step needs, if they are more than those of a silo.</param>
-    private async Task WriteAsync(
+    public async Task WriteAsync(
         Func<ReplicaSession, Task> step, CancellationToken cancellationToken, string? rights = null)
     {
         try

@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using CasPaxos.Acceptors;
 using CasPaxos.Reconfiguration;
+using CasPaxos.Rejoining;
 
 namespace CasPaxos.AdoNet;
 
@@ -30,7 +31,8 @@ internal static partial class HeadCodec
             state.Opening,
             [.. state.EarlierOpenings],
             state.PutBack,
-            state.Hold?.TotalMilliseconds);
+            state.Hold?.TotalMilliseconds,
+            state.Claim);
         return JsonSerializer.SerializeToUtf8Bytes(document, Json.Default.Document);
     }
 
@@ -67,6 +69,7 @@ internal static partial class HeadCodec
             Opening = stored.Opening,
             EarlierOpenings = [.. stored.EarlierOpenings],
             PutBack = stored.PutBack,
+            Claim = stored.Claim,
             Hold = stored.HoldMilliseconds is { } hold ? TimeSpan.FromMilliseconds(hold) : null,
         };
     }
@@ -88,7 +91,8 @@ internal static partial class HeadCodec
         Guid? Opening,
         OpeningMark[] EarlierOpenings,
         string? PutBack,
-        double? HoldMilliseconds);
+        double? HoldMilliseconds,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] RejoinClaim? Claim = null);
 
     // A missing floor must not be read as zero.
     [JsonSourceGenerationOptions(

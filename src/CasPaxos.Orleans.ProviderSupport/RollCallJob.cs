@@ -34,7 +34,13 @@ internal sealed partial class RollCallJob(IServiceProvider services, ILogger<Rol
     {
         JobRunner.AddTo(services);
         services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, RollCallJob>());
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, RejoinJob>());
     }
+
+    /// <summary>Returns the open hosts of the register service and of the providers.</summary>
+    public static IEnumerable<RegisterHost> FindOpenHosts(IServiceProvider services) => services
+        .GetServices<RegisterHost>().Concat(services.GetService<ProviderHosts>()?.Hosts ?? [])
+        .Where(static host => host.IsOpen);
 
     public void Participate(ISiloLifecycle lifecycle) =>
         JobRunner.Of(services).Add(lifecycle, new("replica check", RollCall.Interval, RunAsync));
@@ -49,10 +55,8 @@ internal sealed partial class RollCallJob(IServiceProvider services, ILogger<Rol
 
     private async Task RunAsync(CancellationToken stop)
     {
-        var hosts = services.GetServices<RegisterHost>().Concat(services.GetService<ProviderHosts>()?.Hosts ?? []);
         _turn = (_turn + 1) & int.MaxValue;
-        foreach (var cluster in hosts.Where(static host => host.IsOpen)
-            .GroupBy(static host => host.View.Configuration.ClusterId))
+        foreach (var cluster in FindOpenHosts(services).GroupBy(static host => host.View.Configuration.ClusterId))
         {
             if (await PeekAsync(cluster.First().View, stop) is var (store, ballot))
             {

@@ -13,6 +13,9 @@ internal abstract class ConnectionPool : IDisposable
     /// <summary>Returns a connection to the pool, in any state.</summary>
     public abstract ValueTask GiveBackAsync(NpgsqlConnection connection);
 
+    /// <summary>Closes the idle connections, or returns them to the application.</summary>
+    public abstract void CloseIdle();
+
     /// <summary>Closes the idle connections now, and the others when they are returned.</summary>
     public abstract void Dispose();
 
@@ -69,6 +72,8 @@ internal abstract class ConnectionPool : IDisposable
             }
         }
 
+        public override void CloseIdle() => pool.CloseIdle();
+
         public override void Dispose() => pool.Dispose();
     }
 
@@ -79,6 +84,8 @@ internal abstract class ConnectionPool : IDisposable
             source.OpenConnectionAsync(cancellationToken);
 
         public override ValueTask GiveBackAsync(NpgsqlConnection connection) => connection.DisposeAsync();
+
+        public override void CloseIdle() => source.Clear();
 
         public override void Dispose() => source.Dispose();
     }
@@ -107,6 +114,12 @@ internal abstract class ConnectionPool : IDisposable
 
         public override ValueTask GiveBackAsync(NpgsqlConnection connection) =>
             _origins.TryGetValue(connection, out var pool) ? pool.GiveBackAsync(connection) : connection.DisposeAsync();
+
+        public override void CloseIdle()
+        {
+            first.CloseIdle();
+            second.CloseIdle();
+        }
 
         public override void Dispose()
         {

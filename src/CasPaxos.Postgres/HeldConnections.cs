@@ -92,6 +92,8 @@ internal sealed class HeldConnections : ConnectionPool
         return new(CloseAsync(connection));
     }
 
+    public override void CloseIdle() => CloseIdle(TimeSpan.Zero);
+
     public override void Dispose()
     {
         lock (_gate)

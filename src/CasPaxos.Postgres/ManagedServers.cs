@@ -7,8 +7,8 @@ internal static class ManagedServers
 {
     public const string Patroni =
         "Its server seems to be run by Patroni, which promotes it when Patroni or the machine restarts. The replica " +
-        "then stops until 'caspaxos cluster refill', and two such restarts end the quorum. Run PostgreSQL without " +
-        "Patroni: the replicas already give high availability.";
+        "then has no vote until the silos have let it rejoin, and two such restarts at once end the quorum. Restart " +
+        "one server at a time, and wait for 'caspaxos status --may-stop' in between.";
 
     /// <summary>Patroni has no setting of its own there, but always passes these on the command line.</summary>
     public const string PatroniQuery = """

@@ -1,13 +1,14 @@
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.ChangeLogs;
 using CasPaxos.Registers.Databases;
+using CasPaxos.Registers.Rejoining;
 using CasPaxos.Registers.Slots;
 using Npgsql;
 
 namespace CasPaxos.Postgres;
 
 /// <summary>A slot with a PostgreSQL database of its own. The init creates its incarnation.</summary>
-internal sealed class PostgresSlotStore : IRefillableStore, IChangeLogStore
+internal sealed class PostgresSlotStore : IRefillableStore, IRejoinableStore, IChangeLogStore
 {
     private readonly SlotDatabase _database;
     private readonly int _slot;
@@ -138,6 +139,13 @@ internal sealed class PostgresSlotStore : IRefillableStore, IChangeLogStore
             LacksTls = LacksTls,
         };
     }
+
+    /// <inheritdoc/>
+    public IRejoinTables OpenForRejoin() => new PostgresRejoin(
+        ConnectionPool.Open(_database, _options, verify: null),
+        _place,
+        _options,
+        (connection, deadline) => ProbeAsync(connection, new(_slot, _place), deadline));
 
     /// <summary>The application's callback may be what demands TLS.</summary>
     private bool LacksTls()

@@ -18,6 +18,7 @@ internal static class SqlScripts
         Read("probe.sql"),
         Read("role.sql"),
         Read("openings.sql"),
+        Read("rejoin.sql"),
         Read("client.sql"));
 
     /// <summary>The script <c>sql/change-log/postgres.sql</c>.</summary>

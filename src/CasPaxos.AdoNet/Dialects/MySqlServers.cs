@@ -125,7 +125,7 @@ internal static class MySqlServers
         server["datadir"].Contains("/bitnami/mariadb/", StringComparison.Ordinal) && server["log_bin"] == "ON"
         && server["server_id"] is { Length: <= 3 } id
             ? "Its server seems to be Bitnami's MariaDB with replication, which draws a new server_id at each start. " +
-                "The replica then stops, and two restarts end the quorum. Unless you have fixed the id, add " +
+                "The replica must then rejoin, and two restarts at once end the quorum. Unless the id is fixed, add " +
                 $"--server-id={id} to this server's MARIADB_EXTRA_FLAGS before it restarts."
             : null;
 

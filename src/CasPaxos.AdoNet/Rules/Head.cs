@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using CasPaxos.Acceptors;
 using CasPaxos.Reconfiguration;
+using CasPaxos.Rejoining;
 
 namespace CasPaxos.AdoNet;
 
@@ -42,6 +43,9 @@ internal sealed record HeadState(Guid ClusterId, StoreState Store)
 
     /// <summary>Why the replica must never serve again; null if there is no such reason.</summary>
     public string? PutBack { get; init; }
+
+    /// <summary>Null unless it is rejoining. <see cref="PutBack"/> is then set too, which all releases obey.</summary>
+    public RejoinClaim? Claim { get; init; }
 
     /// <summary>How long writers wait for a backup that holds the replica (rule 31); null if none does.</summary>
     public TimeSpan? Hold { get; init; }

@@ -18,7 +18,7 @@ internal sealed record HealingRecord
 
     public int Format { get; init; } = FormatNow;
 
-    /// <summary>True if nodes are replaced without an operator. Null if nobody has decided, which means no.</summary>
+    /// <summary>True if the cluster heals itself. Null if nobody has decided: then only databases rejoin.</summary>
     public bool? On { get; init; }
 
     /// <summary>Nothing is begun before this time; null for no pause.</summary>
@@ -97,6 +97,9 @@ internal sealed record HealingRecord
 
     /// <summary>True if healing is on, and not paused.</summary>
     public bool IsActive(DateTimeOffset now) => On == true && !(PausedUntil > now);
+
+    /// <summary>True unless an operator has turned healing off or paused it.</summary>
+    public bool AllowsRejoin(DateTimeOffset now) => On != false && !(PausedUntil > now);
 
     /// <summary>Says whether the cluster heals itself.</summary>
     public string Describe(DateTimeOffset now) =>

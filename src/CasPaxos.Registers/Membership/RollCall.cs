@@ -30,7 +30,8 @@ internal sealed class RollCall(Action<string> note)
     {
         var (record, time) = (RollCallQuestion.In(registers), registers.Time);
         note("Asking the running silos whether they can use the members after the change.");
-        await record.UpdateAsync(_ => question, cancellationToken);
+        await record.UpdateAsync(
+            found => question.YieldsTo(found, Window + Patience) ? null : question, cancellationToken);
         for (var asked = time.GetTimestamp(); ;)
         {
             await Task.Delay(Pause, time, cancellationToken);
@@ -66,8 +67,10 @@ internal sealed class RollCall(Action<string> note)
         var (first, others) = (objections[0], objections.Skip(1).Select(static one => one.Silo));
         var problem = first.Problem ?? "has had no answer from the members after the change.";
         var more = others.Any() ? $" These silos object too: {string.Join(", ", others)}." : "";
-        return $"Silo {first.Silo} {problem}{more} Give the store a login that the silo has, or correct the silo's " +
-            "settings or the network. Then repeat the command. --ignore-silos begins the change anyway.";
+        return question.Rejoin is not null
+            ? $"silo {first.Silo} {problem}{more} Let the addresses of all silos lead to the same database."
+            : $"Silo {first.Silo} {problem}{more} Give the store a login that the silo has, or correct the silo's " +
+                "settings or the network. Then repeat the command. --ignore-silos begins the change anyway.";
     }
 
     private void Warn(IReadOnlyList<Objection> silos)

@@ -1,6 +1,7 @@
 using CasPaxos.Partitions;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Registers.Maintenance;
+using CasPaxos.Registers.Rejoining;
 
 namespace CasPaxos.Registers.Membership;
 
@@ -34,6 +35,9 @@ internal sealed record RollCallQuestion(
     /// </summary>
     public int? JoiningVotes { get; init; }
 
+    /// <summary>Null unless it asks about a rejoin. To release 0.8, such a question demands nothing.</summary>
+    public RejoinQuestion? Rejoin { get; init; }
+
     /// <summary>Those that hold the change up come first, since the register has no room for all silos.</summary>
     public IReadOnlyList<Objection> Objections { get; init; } = [];
 
@@ -57,10 +61,18 @@ internal sealed record RollCallQuestion(
         };
     }
 
+    /// <summary>Makes the question before a rejoin.</summary>
+    public static RollCallQuestion Of(Configuration current, RejoinQuestion rejoin, DateTimeOffset now) =>
+        new(Surroundings.NewGuid(), current.Epoch, null, new Dictionary<int, int>(), 0, now + Life) { Rejoin = rejoin };
+
     /// <summary>True if both ask about the same change.</summary>
     public bool IsLike(RollCallQuestion other) =>
         (Epoch, Address, VotesNeeded, Votes.Count) == (other.Epoch, other.Address, other.VotesNeeded, other.Votes.Count)
-        && Votes.All(other.Votes.Contains);
+        && Votes.All(other.Votes.Contains) && Rejoin == other.Rejoin;
+
+    /// <summary>True if this is about a rejoin, and a command has asked its question less than a time before.</summary>
+    public bool YieldsTo(RollCallQuestion? other, TimeSpan time) =>
+        Rejoin is not null && other is { Rejoin: null } && other.Epoch == Epoch && Until - other.Until < time;
 
     /// <summary>Replaces the objection of a silo, or withdraws it.</summary>
     /// <returns>Null if nothing changes.</returns>

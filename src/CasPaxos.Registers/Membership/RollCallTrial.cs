@@ -1,3 +1,4 @@
+using CasPaxos.Registers.Rejoining;
 using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Registers.Membership;
@@ -21,6 +22,13 @@ internal static class RollCallTrial
         Func<string, NewMember?> findNew,
         CancellationToken stop)
     {
+        if (question.Rejoin is { } rejoin)
+        {
+            return await RejoinProof.FindObjectionAsync(rejoin, slots.ElementAtOrDefault(rejoin.Slot), stop) is { } why
+                ? new(silo, why)
+                : null;
+        }
+
         if (question.Address is { } address && await TryNewAsync(address, findNew, stop) is { } refusal)
         {
             var keepsQuorum = question.JoiningVotes is { } votes

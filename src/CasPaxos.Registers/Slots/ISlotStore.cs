@@ -63,6 +63,9 @@ internal sealed record OpenedSlot(
     /// <summary>See <see cref="ISlotStore.Address"/>; null if the store cannot be reached from this process.</summary>
     public string? Address { get; init; }
 
+    /// <summary>How this process reaches the store; null if it cannot.</summary>
+    public ISlotStore? Store { get; init; }
+
     /// <summary>True if batches that reach the store at the same time share a commit.</summary>
     public bool HasGroupCommit { get; init; }
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using CasPaxos.Acceptors;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Membership;
+using CasPaxos.Registers.Rejoining;
 
 namespace CasPaxos.Registers.Slots;
 
@@ -45,6 +46,9 @@ internal sealed class OpenedMembers(FoundStores stores, SlotServers servers, Tim
     private readonly Lock _gate = new();
     private readonly Dictionary<Member, OpenedSlot> _opened = [];
     private readonly Dictionary<OpenedSlot, ITimer> _left = [];
+
+    // A rejoin changes only the incarnation. This process may reach the database by another address than the recorded.
+    private readonly Dictionary<(int Slot, string? Address, long Since), IRejoinableStore> _databases = [];
     private Guid? _hosted;
     private long _epoch;
     private bool _isDisposed;
@@ -160,11 +164,17 @@ internal sealed class OpenedMembers(FoundStores stores, SlotServers servers, Tim
             }
 
             // An earlier configuration may have had another address for the same store.
+            var place = (slot, member.Address, newest.Members[slot].Since);
             var found = _opened.Keys.Any(known => known.Incarnation == member.Incarnation)
                 ? stores.FindMoved(member, slot)
-                : stores.Find(newest, member, slot);
+                : _databases.GetValueOrDefault(place) ?? stores.Find(newest, member, slot);
+            if (found is IRejoinableStore database)
+            {
+                _databases[place] = database;
+            }
+
             opened = found is { } store
-                ? store.Open(newest, slot, servers) with { Address = store.Address }
+                ? store.Open(newest, slot, servers) with { Address = store.Address, Store = store }
                 : Missing(slot, member);
             _opened.Add(member, opened);
         }

@@ -1,0 +1,106 @@
+using CasPaxos.Acceptors;
+using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Membership;
+using CasPaxos.Registers.Slots;
+using CasPaxos.Rejoining;
+
+namespace CasPaxos.Registers.Rejoining;
+
+/// <summary>What a <see cref="RollCall"/> asks before a rejoin.</summary>
+/// <param name="Slot">The replica.</param>
+/// <param name="Start">
+/// The <see cref="RejoinCandidate.Start"/> that each silo must find. Null if the database is at the address in the
+/// configuration, so that a silo which reaches nothing there does not object.
+/// </param>
+internal sealed record RejoinQuestion(int Slot, string? Start);
+
+/// <summary>
+/// The checks before a fence (rule R1). A copy of a database looks like its promoted standby, so only the silos can
+/// tell them apart. Each check throws <see cref="ClusterException"/> with its reason.
+/// </summary>
+/// <param name="current">The configuration before the fence.</param>
+/// <param name="slots">Its members, as this process has opened them.</param>
+/// <param name="slot">The replica that is to rejoin.</param>
+internal sealed class RejoinProof(Configuration current, IReadOnlyList<OpenedSlot?> slots, int slot)
+{
+    /// <summary>Says why this silo objects to a rejoin; null if it does not.</summary>
+    public static async Task<string?> FindObjectionAsync(
+        RejoinQuestion question, OpenedSlot? member, CancellationToken stop)
+    {
+        if (member?.Store is not IRejoinableStore store)
+        {
+            return null;
+        }
+
+        if (Holds(await store.ProbeAsync(stop), member.Incarnation))
+        {
+            return $"still uses replica {question.Slot} at {store.Address}, so another silo has found a copy of it.";
+        }
+
+        if (question.Start is null)
+        {
+            return null;
+        }
+
+        var elsewhere = $"does not find that database at {store.Address}.";
+        try
+        {
+            using var tables = store.OpenForRejoin();
+            return (await tables.ExamineAsync(stop))?.Start == question.Start ? null : elsewhere;
+        }
+        catch (AcceptorUnavailableException)
+        {
+            return elsewhere;
+        }
+    }
+
+    /// <summary>Checks that no silo uses the former server.</summary>
+    public async Task AskSilosAsync(
+        RegisterClient registers, RejoinCandidate found, Func<string, NewMember?> find, CancellationToken stop)
+    {
+        var (member, own) = (current.Members[slot], slots[slot]!.Store!.Address);
+        var isElsewhere = member.Address != own;
+        using var recorded = isElsewhere && member.Address is { } address ? find(address) : null;
+        if (recorded is not null && Holds(await recorded.ProbeAsync(stop), member.Incarnation))
+        {
+            throw new ClusterException(
+                $"it is intact at {member.Address}, and {own} has a copy of it. Correct the settings of this silo.");
+        }
+
+        var question = RollCallQuestion.Of(
+            current, new RejoinQuestion(slot, isElsewhere ? found.Start : null), registers.Time.GetUtcNow());
+        await new RollCall(static _ => { }).AskAsync(registers, question, stop);
+    }
+
+    /// <summary>Checks that all other members serve, and that the database does not know them to be old.</summary>
+    public Task CheckOthersAsync(IRejoinTables tables, CancellationToken stop) =>
+        Task.WhenAll(RejoinRules.SourcesOf(current, slot).ToList().Select(other => CheckAsync(other, tables, stop)));
+
+    private static bool Holds(SlotFacts facts, Guid incarnation) =>
+        facts is { Identity.Displaced: null, Opening.PutBack: null } && facts.Identity.Incarnation == incarnation
+        && facts.ServerProblem is null;
+
+    private async Task CheckAsync(int other, IRejoinTables tables, CancellationToken stop)
+    {
+        if (slots[other] is not { CanList: true, Store: { } store } member)
+        {
+            throw new ClusterException($"this silo cannot list replica {other}. Run 'caspaxos cluster refill'.");
+        }
+
+        var known = await tables.RecallAsync(member.Incarnation, stop);
+        var facts = (await store.ProbeAsync(stop)).In(other); // Afterwards, because marks rise in the meantime.
+        if (facts.FindProblem(current.ClusterId, member.Incarnation) is { } problem)
+        {
+            throw new ClusterException($"it needs all other replicas. {problem}");
+        }
+
+        if (facts.Opening is { } opening && Openings.FindForgotten(opening.Marks, known) is not null)
+        {
+            throw new ClusterException(
+                $"it knows of commits that replica {other} lacks, and may have their only copy. Salvage the data.");
+        }
+
+        await member.Acceptor.ConfigureAsync(current, stop);
+        await member.Acceptor.ScanAsync(new(current.Epoch, Prefix: "", After: null, Limit: 1), stop);
+    }
+}
