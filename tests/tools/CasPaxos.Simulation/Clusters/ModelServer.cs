@@ -90,11 +90,18 @@ internal sealed class ModelServer(ClientWorld world, string name, bool isNode, S
     /// <summary>True while it runs, but no new request reaches it.</summary>
     public bool IsCutOff { get; set; }
 
+    /// <summary>Returns the server that a link reaches at this address instead; null for this one.</summary>
+    public Func<ServerLink, ModelServer?>? Route { get; set; }
+
     public bool IsDown => world.Now < _downUntil || IsCutOff;
 
     public bool IsAt(string? address) => address == Address || address == OtherAddress;
 
     public StoreDisk DiskAt(double time) => History.FindLast(past => past.Since <= Math.Max(0, time)).Disk;
+
+    /// <summary>Returns a second server that goes on exactly where this one is, with its connections.</summary>
+    public ModelServer Fork(string role) =>
+        new(world, $"{name}'s {role}", isNode, costs) { Disk = Disk, Opening = Opening, Serves = Serves };
 
     /// <summary>The disk does nothing for a while, as in a checkpoint.</summary>
     public void Stall(double seconds) => _freeAt = Math.Max(_freeAt, world.Now) + seconds;

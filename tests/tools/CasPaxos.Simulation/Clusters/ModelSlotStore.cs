@@ -1,10 +1,12 @@
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Rejoining;
 using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Simulation.Clusters;
 
 /// <summary>A modelled server, as the shipped code of one process initialises, opens and refills it.</summary>
-internal sealed class ModelSlotStore(Cluster cluster, ServerLink link, int number, string address) : IRefillableStore
+internal sealed class ModelSlotStore(Cluster cluster, ServerLink link, int number, string address)
+    : IRefillableStore, IRejoinableStore
 {
     private const string Unfit = "it is read-only.";
 
@@ -74,9 +76,11 @@ internal sealed class ModelSlotStore(Cluster cluster, ServerLink link, int numbe
         },
         cancellationToken);
 
+    public IRejoinTables OpenForRejoin() => new ModelRejoin(link, () => Describe(new(number, Address)));
+
     public OpenedSlot Open(Configuration configuration, int slot, SlotServers servers)
     {
-        var seat = new SlotSeat(cluster, link, configuration, slot, servers);
+        var seat = new SlotSeat(cluster, link.Pooled(), configuration, slot, servers);
         if (cluster.NewStorageAcceptor is { } inStorage)
         {
             return new(inStorage(seat), seat.Incarnation, CanList: false, _ => Task.FromResult(new SlotStatus(null)));

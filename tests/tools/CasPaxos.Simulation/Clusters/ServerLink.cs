@@ -5,7 +5,7 @@ using CasPaxos.Simulation.Clients;
 namespace CasPaxos.Simulation.Clusters;
 
 /// <summary>The network between one process and one server.</summary>
-internal sealed class ServerLink(ClientWorld world, string process, ModelServer server)
+internal sealed class ServerLink(ClientWorld world, string process, ModelServer addressed)
 {
     /// <summary>After so many seconds at most, a transport gives up on a lost message.</summary>
     private const double TimeoutSeconds = 1;
@@ -23,9 +23,16 @@ internal sealed class ServerLink(ClientWorld world, string process, ModelServer 
 
     public string Process => process;
 
-    public ModelServer Server => server;
+    /// <summary>The server that the address leads to now.</summary>
+    public ModelServer Server => addressed.Route?.Invoke(this) ?? addressed;
 
-    private double OneWay => server.Costs.Trip * (0.4 + (0.2 * world.Random.NextDouble()));
+    /// <summary>When its connections were opened; null if each call has a new one.</summary>
+    public double? PooledSince { get; private init; }
+
+    private double OneWay => Server.Costs.Trip * (0.4 + (0.2 * world.Random.NextDouble()));
+
+    /// <summary>Returns a link whose connections stay open from now on.</summary>
+    public ServerLink Pooled() => new(world, process, addressed) { PooledSince = world.Now };
 
     /// <inheritdoc cref="CallAsync{T}"/>
     public Task CallAsync(string what, Action request, CancellationToken cancellationToken = default) => CallAsync(
@@ -43,9 +50,9 @@ internal sealed class ServerLink(ClientWorld world, string process, ModelServer 
     /// <param name="cancellationToken">Stops waiting.</param>
     public Task<T> CallAsync<T>(string what, Func<T> request, CancellationToken cancellationToken = default)
     {
-        var call = new Call<T>(what, request, server.Opening, new());
+        var call = new Call<T>(what, request, Server.Opening, new());
         var fault = DrawFault();
-        if (server.IsDown)
+        if (Server.IsDown)
         {
             Fail(call, 2 * OneWay, "The connection was refused.", mayHaveTakenEffect: false);
             return call.Answer.Task.WaitAsync(cancellationToken);
@@ -69,21 +76,21 @@ internal sealed class ServerLink(ClientWorld world, string process, ModelServer 
         return call.Answer.Task.WaitAsync(cancellationToken);
     }
 
-    private Fault DrawFault() => server.Cuts.GetValueOrDefault(process) is var cut && world.Now < cut.Until
+    private Fault DrawFault() => Server.Cuts.GetValueOrDefault(process) is var cut && world.Now < cut.Until
         ? cut.LosesRequests ? Fault.RequestLost : Fault.AnswerLost
-        : world.Random.Chance(server.FaultRate) ? (Fault)world.Random.Between(1, 4) : Fault.None;
+        : world.Random.Chance(Server.FaultRate) ? (Fault)world.Random.Between(1, 4) : Fault.None;
 
-    private void Deliver<T>(Call<T> call, bool isAnswered) => server.Enqueue(() =>
+    private void Deliver<T>(Call<T> call, bool isAnswered) => Server.Enqueue(() =>
     {
-        if (server.Defer?.Invoke(call.What, () => Deliver(call, isAnswered)) == true)
+        if (Server.Defer?.Invoke(call.What, () => Deliver(call, isAnswered)) == true)
         {
             return;
         }
 
-        if (call.Opening == server.Opening)
+        if (call.Opening == Server.Opening)
         {
             var answer = Execute(call);
-            world.After(OneWay + server.AnswerDelay, isAnswered ? answer : static () => { });
+            world.After(OneWay + Server.AnswerDelay, isAnswered ? answer : static () => { });
         }
         else if (isAnswered)
         {
@@ -95,13 +102,13 @@ internal sealed class ServerLink(ClientWorld world, string process, ModelServer 
     private Action Execute<T>(Call<T> call)
     {
         world.Hash(Hashed, call.What.Length);
-        world.Note("request", call.What, from: process, to: server.Name);
+        world.Note("request", call.What, from: process, to: Server.Name);
         try
         {
             var result = call.Request();
             return () =>
             {
-                world.Note("reply", call.What, from: server.Name, to: process);
+                world.Note("reply", call.What, from: Server.Name, to: process);
                 call.Answer.SetResult(result);
             };
         }
@@ -109,7 +116,7 @@ internal sealed class ServerLink(ClientWorld world, string process, ModelServer 
         {
             return () =>
             {
-                world.Note("reply", $"{call.What}: {refusal.Message}", from: server.Name, to: process);
+                world.Note("reply", $"{call.What}: {refusal.Message}", from: Server.Name, to: process);
                 call.Answer.SetException(refusal);
             };
         }
@@ -118,8 +125,8 @@ internal sealed class ServerLink(ClientWorld world, string process, ModelServer 
     private void Fail<T>(Call<T> call, double seconds, string reason, bool mayHaveTakenEffect) =>
         world.After(seconds, () =>
         {
-            world.Note("fault", $"{call.What} of {process} at {server.Name} fails. {reason}");
-            call.Answer.SetException(new AcceptorUnavailableException($"{server.Name}: {reason}", mayHaveTakenEffect));
+            world.Note("fault", $"{call.What} of {process} at {Server.Name} fails. {reason}");
+            call.Answer.SetException(new AcceptorUnavailableException($"{Server.Name}: {reason}", mayHaveTakenEffect));
         });
 
     private sealed record Call<T>(string What, Func<T> Request, Guid Opening, TaskCompletionSource<T> Answer);

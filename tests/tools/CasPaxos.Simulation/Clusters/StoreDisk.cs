@@ -4,6 +4,7 @@ using CasPaxos.Reconfiguration;
 using CasPaxos.Records;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Slots;
+using CasPaxos.Rejoining;
 
 namespace CasPaxos.Simulation.Clusters;
 
@@ -31,6 +32,9 @@ internal sealed record StoreDisk
 
     /// <summary>Why it must never serve again; null if there is no such reason.</summary>
     public string? PutBack { get; init; }
+
+    /// <summary>Null unless it is rejoining.</summary>
+    public RejoinClaim? Claim { get; init; }
 
     /// <summary>True if the store can see that its files were copied, until it has served.</summary>
     public bool IsCopy { get; init; }
