@@ -29,7 +29,6 @@ public enum ProxyMode
 /// <summary>A proxy between a client and a server on this machine. It can delay or lose data.</summary>
 public sealed class TcpProxy : IAsyncDisposable
 {
-    private readonly int _target;
     private readonly IPAddress _address;
     private readonly CancellationTokenSource _end = new();
     private readonly ConcurrentDictionary<Link, byte> _links = new();
@@ -48,7 +47,7 @@ public sealed class TcpProxy : IAsyncDisposable
     /// </param>
     public TcpProxy(int targetPort, IPAddress? address = null, int port = 0)
     {
-        (_target, _address) = (targetPort, address ?? IPAddress.Loopback);
+        (TargetPort, _address) = (targetPort, address ?? IPAddress.Loopback);
         _listener = new TcpListener(_address, port);
         _listener.Start();
         Port = ((IPEndPoint)_listener.LocalEndpoint).Port;
@@ -57,6 +56,9 @@ public sealed class TcpProxy : IAsyncDisposable
 
     /// <summary>The address of the server, if it is not 127.0.0.1.</summary>
     public IPAddress Target { get; init; } = IPAddress.Loopback;
+
+    /// <summary>The port of the server. A change leaves the open connections as they are.</summary>
+    public int TargetPort { get; set; }
 
     /// <summary>The port on which the proxy listens.</summary>
     public int Port { get; }
@@ -152,7 +154,7 @@ public sealed class TcpProxy : IAsyncDisposable
             {
                 if (Mode != ProxyMode.Refuse)
                 {
-                    await server.ConnectAsync(Target, _target);
+                    await server.ConnectAsync(Target, TargetPort);
                     client.NoDelay = server.NoDelay = true;
                     await Task.WhenAny(
                         PumpAsync(client.GetStream(), server.GetStream(), toServer: true, link),
