@@ -206,7 +206,7 @@ internal sealed class Rejoiner(
         await RequireAllowedAsync(stop);
     }
 
-    /// <summary>Gives the slot the claim's incarnation, if the members are still those of the checks (rule R3).</summary>
+    /// <summary>Gives the slot the claim's incarnation, unless the members have changed (rule R3).</summary>
     private async Task<Configuration> FenceAsync(
         Configuration proved, int slot, RejoinClaim claim, CancellationToken stop)
     {
