@@ -5,7 +5,7 @@ using static CasPaxos.Tests.Make;
 
 namespace CasPaxos.Tests;
 
-/// <summary>When a database may rejoin, and what becomes of its rows (rules R1 to R5).</summary>
+/// <summary>When a database may rejoin, and what becomes of its rows (rules R1, R2, R3, R4 and R5).</summary>
 public sealed class RejoinTests
 {
     private static readonly RegisterKey Key = new("r");

@@ -10,15 +10,12 @@ using Microsoft.Extensions.DependencyInjection;
 namespace CasPaxos.Client.Tests;
 
 /// <summary>Standbys that lag take over under load, again and again, and nobody gives a command.</summary>
-[Trait("Category", "Slow")]
-public sealed class PromotionCampaign
+public abstract class PromotionCampaign(DatabaseProduct product)
 {
     private const int Promotions = 20;
 
-    [Theory]
-    [InlineData(DatabaseProduct.Postgres)]
-    [InlineData(DatabaseProduct.MariaDb)]
-    public async Task Twenty_promotions_lose_no_write_and_no_restore_point(DatabaseProduct product)
+    [Fact]
+    public async Task Twenty_promotions_lose_no_write_and_no_restore_point()
     {
         await using var scope = new TestScope();
         await using var cluster = await FailoverServers.StartAsync(product);
@@ -64,3 +61,9 @@ public sealed class PromotionCampaign
         return [default, .. files.Select(static file => file.Moment)];
     }
 }
+
+[Trait("Category", "Slow")]
+public sealed class PromotionCampaignOnPostgres() : PromotionCampaign(DatabaseProduct.Postgres);
+
+[Trait("Category", "Slow")]
+public sealed class PromotionCampaignOnMariaDb() : PromotionCampaign(DatabaseProduct.MariaDb);
