@@ -6,7 +6,7 @@
 #
 #   ./demo.sh --seconds 60 --registers 500      ./demo.sh --help lists all options
 #   ./demo.sh --store postgres                  stores the registers in three local PostgreSQL servers
-#   ./demo.sh --store adonet                    in MariaDB and PostgreSQL, with a freeze, a replacement and a restore
+#   ./demo.sh --store adonet                    in MariaDB and PostgreSQL, with a promotion, a replacement and a restore
 #   ./demo.sh --machines                        as root: an application from the packages, on three machines and a spare
 #   ./demo.sh --grow                            as root: it grows from 3 to 9 machines and back, with load and kills
 #   ./demo.sh --regions                         as root: it runs in three distant regions, and loses one under load

@@ -6,8 +6,8 @@ using CasPaxos.Testing.Load;
 namespace CasPaxos.Demo;
 
 /// <summary>
-/// Shows an application whose replicas are databases of two products. It continues through kills, a frozen silo and the
-/// replacement of a lost database. At the end, its backup is restored into new databases.
+/// Shows an application whose replicas are databases of two products. It continues through kills, a frozen silo, a
+/// promotion and the replacement of a lost database. At the end, its backup is restored into new databases.
 /// </summary>
 internal sealed class AdoNetDemo(
     DemoSettings settings, TestScope scope, SiloProcessCluster cluster, ReplicaServer[] servers, OrderLoad orders)
@@ -15,6 +15,7 @@ internal sealed class AdoNetDemo(
     private const int KilledDatabase = 0;
     private const int KilledSilo = 1;
     private const int FrozenSilo = 0;
+    private const int PromotedDatabase = 1;
     private const int LostDatabase = 2;
 
     private static readonly TimeSpan Freeze = TimeSpan.FromSeconds(6);
@@ -58,6 +59,10 @@ internal sealed class AdoNetDemo(
                 () => orders.KillAsync(cluster.Silos[KilledSilo].KillAsync)),
             At(4, $"silo {KilledSilo} starts again", cluster.HealAsync),
             At(5, $"silo {FrozenSilo} is frozen for {Freeze.TotalSeconds} s", () => HealAsync(FreezeAsync())),
+            At(
+                6,
+                $"the server of replica {PromotedDatabase} returns as a promoted standby, and rejoins by itself",
+                () => HealAsync(((PostgresServer)servers[PromotedDatabase].Server).PromoteAsync())),
             At(
                 7,
                 $"kill -9 of the {lost.Name} server of replica {LostDatabase}, and its files are deleted",

@@ -13,6 +13,7 @@ public abstract class RefillSuite(DatabaseProduct product)
     public async Task Two_replicas_that_are_promoted_and_refilled_in_turn_are_a_quorum_for_a_running_silo()
     {
         await using var cluster = await StartAsync(product, count: 3);
+        await cluster.SucceedAsync("cluster", "auto", "off");
         await cluster.StartSiloAsync();
         await cluster[1].QueryAsync("CREATE TABLE orders AS SELECT 1 AS id", Database);
         if (product == DatabaseProduct.Postgres) // It ties rights to objects. MySQL ties them to names, which stay.
@@ -84,6 +85,7 @@ public abstract class RefillSuite(DatabaseProduct product)
     public async Task A_server_that_was_restored_from_a_backup_is_refilled()
     {
         await using var cluster = await StartAsync(product, count: 3);
+        await cluster.SucceedAsync("cluster", "auto", "off");
         await cluster.StartSiloAsync();
         var backup = await cluster[1].CopyFilesAsync();
         await cluster.WriteWithMarkAsync("marked", server: 1);
@@ -106,6 +108,7 @@ public abstract class RefillSuite(DatabaseProduct product)
     public async Task After_two_promotions_an_operator_confirms_the_standby_that_lacks_nothing_and_refills_the_other()
     {
         await using var cluster = await StartAsync(product, count: 3);
+        await cluster.SucceedAsync("cluster", "auto", "off");
         await cluster.StartSiloAsync();
         var lagging = await cluster[2].CopyFilesAsync();
         await cluster.WriteWithMarkAsync("marked", server: 2);

@@ -168,7 +168,7 @@ internal static class ClusterMutants
     ];
 
     public static readonly Mutant[] All =
-        [.. Of("Marks", OfMarks), .. Of("Storage", OfStorage), .. Of("Members", OfMembers)];
+        [.. Of("Marks", OfMarks), .. Of("Storage", OfStorage), .. Of("Members", OfMembers), .. RejoinMutants.All];
 
     /// <summary>The <see cref="Mutant.From"/> of each counts from the first seed of its workload.</summary>
     private static IEnumerable<Mutant> Of(string workload, Mutant[] mutants) =>

@@ -42,6 +42,10 @@ internal static class RejoinMutants
             "Only one of the other replicas lists its rows (rule R4).",
             new Patch(Job, "claim, fence, sources)", "claim, fence, sources[..1])")),
         new(
+            "rejoin-lists-scan-quorum",
+            "Only so many of the other replicas list their rows that they meet every quorum (rule R4).",
+            new Patch(Job, "claim, fence, sources)", "claim, fence, sources[..fence.Halves[0].ScanQuorum])")),
+        new(
             "rejoin-keeps-own-rows",
             "A row that the other replicas have erased stays in the rejoining store (rule R5).",
             new Patch("core/Reconciliation.cs", "new RowStep.Remove();", "new RowStep.Keep();")),

@@ -2,13 +2,16 @@ namespace CasPaxos.Simulation.Clusters;
 
 /// <summary>
 /// Watches the stores that may vote. None of their prepare quorums may lack a chosen record, none may hold what was
-/// erased, and no incarnation may serve twice. The checker would see these faults only after further coincidences.
+/// erased, and no incarnation may serve twice. A rejoined store must have the highest record from before its fence. The
+/// checker would see these faults only after further coincidences.
 /// </summary>
 internal sealed class RejoinJudge
 {
     private readonly Dictionary<(RegisterKey Key, Ballot Ballot), SlotSet> _votes = [];
     private readonly Dictionary<RegisterKey, Ballot> _chosen = [];
     private readonly Dictionary<RegisterKey, Ballot> _erased = [];
+    private readonly Dictionary<(RegisterKey Key, Ballot Ballot), long> _epochs = [];
+    private readonly Dictionary<Guid, long> _fences = [];
     private readonly List<ModelServer> _servers = [];
     private readonly Cluster _cluster;
 
@@ -36,6 +39,7 @@ internal sealed class RejoinJudge
     public void Judge()
     {
         var voting = Voting.ToList();
+        JudgeRejoined(voting.ConvertAll(slot => _cluster.Servers[slot]));
         foreach (var (key, chosen) in _chosen)
         {
             var erased = _erased.GetValueOrDefault(key);
@@ -65,9 +69,30 @@ internal sealed class RejoinJudge
     private static Ballot AcceptedOf(StoreDisk disk, RegisterKey key) =>
         disk.Rows.GetValueOrDefault(key)?.Accepted ?? Ballot.Zero;
 
+    private void JudgeRejoined(List<ModelServer> voting)
+    {
+        foreach (var incarnation in _cluster.Newest.Incarnations)
+        {
+            _fences.TryAdd(incarnation, _cluster.Newest.Epoch);
+        }
+
+        foreach (var server in voting.Where(one => _fences[one.Disk.Identity!.Incarnation] > 1))
+        {
+            foreach (var (key, row) in voting.SelectMany(static other => other.Disk.Rows))
+            {
+                if (row.Accepted > Ballot.Max(AcceptedOf(server.Disk, key), _erased.GetValueOrDefault(key))
+                    && _epochs[(key, row.Accepted)] < _fences[server.Disk.Identity!.Incarnation])
+                {
+                    _cluster.World.Violate($"{server.Name} lacks a record of {key} from before its fence", key.Text);
+                }
+            }
+        }
+    }
+
     private void Count(ModelServer server, int slot, RegisterKey key)
     {
         var accepted = AcceptedOf(server.Disk, key);
+        _epochs.TryAdd((key, accepted), server.Disk.Epoch);
         if (accepted.IsZero)
         {
             _erased[key] = Ballot.Max(_erased.GetValueOrDefault(key), AcceptedOf(server.History[^2].Disk, key));
