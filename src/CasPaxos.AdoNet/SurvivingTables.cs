@@ -9,6 +9,8 @@ internal sealed class SurvivingTables(ReplicaSession session, string address, St
 {
     public StoredIdentity Identity => identity;
 
+    public IReadOnlyList<Guid> Formers { get; private init; } = [];
+
     public long RowsEstimate => session.Server.RowsEstimate;
 
     /// <exception cref="ClusterException">The database cannot be read, or holds no replica.</exception>
@@ -19,9 +21,10 @@ internal sealed class SurvivingTables(ReplicaSession session, string address, St
         try
         {
             session = await ReplicaSession.OpenAsync(database, limits.ConnectTimeout, cancellationToken);
-            var found = HeadGuard.IdentityOf(await session.Tables.FindHeadAsync(), session.Server);
-            return new SurvivingTables(
-                session, database.Address, found ?? throw new InvalidDataException("it holds no replica."));
+            var head = await session.Tables.FindHeadAsync();
+            var found = HeadGuard.IdentityOf(head, session.Server)
+                ?? throw new InvalidDataException("it holds no replica.");
+            return new SurvivingTables(session, database.Address, found) { Formers = head!.State.Claim?.Formers ?? [] };
         }
         catch (Exception failure) when (AdoNetFailures.IsStorageTrouble(failure))
         {

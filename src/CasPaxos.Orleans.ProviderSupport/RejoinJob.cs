@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers.Rejoining;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
 namespace CasPaxos.Orleans;
@@ -13,6 +14,10 @@ internal sealed partial class RejoinJob(IServiceProvider services, ILogger<Rejoi
     : ILifecycleParticipant<ISiloLifecycle>
 {
     private readonly ConcurrentDictionary<RegisterHost, Lazy<Rejoiner>> _rejoiners = [];
+
+    /// <summary>True if a cluster has a replica that can rejoin.</summary>
+    public static bool Covers(SlotView view) =>
+        view.Slots.Any(static slot => slot?.Store is IRejoinableStore { CanRejoin: true });
 
     public void Participate(ISiloLifecycle lifecycle)
     {
@@ -29,9 +34,20 @@ internal sealed partial class RejoinJob(IServiceProvider services, ILogger<Rejoi
     }
 
     private IEnumerable<RegisterHost> FindHosts() => RollCallJob.FindOpenHosts(services)
-        .Where(static host => host.View.Slots.Any(static slot => slot?.Store is IRejoinableStore { CanRejoin: true }))
+        .Where(static host => Covers(host.View))
         .DistinctBy(static host => host.View.Configuration.ClusterId)
         .Where(static host => host.Caretaker.IsHere());
+
+    /// <summary>Release 0.8 answers no question about a rejoin, and silence counts as consent (rule R1).</summary>
+    private string? FindOlderSilo()
+    {
+        var manifests = services.GetRequiredService<IClusterManifestProvider>().Current.Silos;
+        return services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Members.Values
+            .Where(static member => member.Status == SiloStatus.Active)
+            .FirstOrDefault(member => !manifests.TryGetValue(member.SiloAddress, out var manifest)
+                || (ManifestLabel.Has(manifest, ManifestLabel.FiltersProperty)
+                    && !ManifestLabel.Has(manifest, ManifestLabel.RejoinProperty)))?.Name;
+    }
 
     private Rejoiner Of(RegisterHost host) => _rejoiners.GetOrAdd(host, _ => new(() => Create(host))).Value;
 
@@ -39,6 +55,7 @@ internal sealed partial class RejoinJob(IServiceProvider services, ILogger<Rejoi
     {
         var rejoiner = new Rejoiner(host.Registers.Client, known => host.Use(known), host.FindNewMember)
         {
+            FindOlderSilo = FindOlderSilo,
             OnFenced = LogFenced,
             OnRejoined = LogRejoined,
         };

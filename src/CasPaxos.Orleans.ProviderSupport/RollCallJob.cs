@@ -1,9 +1,6 @@
-using CasPaxos.Acceptors;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Partitions;
-using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Membership;
-using CasPaxos.Registers.Slots;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
@@ -20,15 +17,10 @@ internal sealed partial class RollCallJob(IServiceProvider services, ILogger<Rol
     /// <summary>After this time, the silo tells the command that it is still trying.</summary>
     private static readonly TimeSpan QuietMax = TimeSpan.FromSeconds(1);
 
-    private static readonly TimeSpan PeekMax = TimeSpan.FromMilliseconds(500);
-
-    /// <summary>The ballot of the question that each store had when it was last read.</summary>
-    private readonly Dictionary<Guid, Ballot> _seen = [];
+    private readonly Dictionary<Guid, RollCallWatch> _watches = [];
 
     /// <summary>The last question that was answered, by the id of the cluster.</summary>
     private readonly Dictionary<Guid, Guid> _answered = [];
-
-    private int _turn;
 
     public static void AddTo(IServiceCollection services)
     {
@@ -55,54 +47,16 @@ internal sealed partial class RollCallJob(IServiceProvider services, ILogger<Rol
 
     private async Task RunAsync(CancellationToken stop)
     {
-        _turn = (_turn + 1) & int.MaxValue;
         foreach (var cluster in FindOpenHosts(services).GroupBy(static host => host.View.Configuration.ClusterId))
         {
-            if (await PeekAsync(cluster.First().View, stop) is var (store, ballot))
-            {
-                await AnswerAsync([.. cluster], stop);
-                _seen[store] = ballot;
-            }
-        }
-    }
-
-    /// <summary>
-    /// Looks for a new question in one store, another one each time. A read by a quorum would cost an idle cluster
-    /// more, and a commit in each grain storage.
-    /// </summary>
-    /// <returns>Null if there is no reason to read the register.</returns>
-    private async Task<(Guid Store, Ballot Ballot)?> PeekAsync(SlotView view, CancellationToken stop)
-    {
-        var slots = view.Configuration.For(RollCallQuestion.Key).All.Intersect(view.Listing).ToList();
-        AcceptorCall[] read = [new(RollCallQuestion.Key, new AcceptorRequest.Read(view.Configuration.Epoch))];
-        for (var i = 0; i < slots.Count; i++)
-        {
-            var store = view.Slots[slots[((_turn % slots.Count) + i) % slots.Count]]!;
-            var seen = _seen.GetValueOrDefault(store.Incarnation);
-            switch (await TryAskAsync(store, read, stop))
-            {
-                case AcceptorReply.Report report:
-                    return report.AcceptedBallot == seen ? null : (store.Incarnation, report.AcceptedBallot);
-                case AcceptorReply.Fenced:
-                    return (store.Incarnation, seen); // The read finds the newer configuration.
-            }
-        }
-
-        return null;
-    }
-
-    private static async Task<AcceptorReply?> TryAskAsync(OpenedSlot store, AcceptorCall[] read, CancellationToken stop)
-    {
-        try
-        {
-            // Not cancelled, because a connection that is made late can serve the next request.
-            var replies = store.Acceptor.AskAsync(read, stop);
-            replies.Ignore();
-            return (await replies.WaitAsync(PeekMax, stop))[0];
-        }
-        catch (Exception failure) when (failure is AcceptorUnavailableException or TimeoutException)
-        {
-            return null;
+            var view = cluster.First().View;
+            var watch = _watches[cluster.Key] = _watches.GetValueOrDefault(cluster.Key) ?? new(RejoinJob.Covers(view));
+            var slots = view.Configuration.For(RollCallQuestion.Key).All.Intersect(view.Listing).ToList();
+            await watch.PeekAsync(
+                view.Configuration.Epoch,
+                slots.ConvertAll(slot => view.Slots[slot]!),
+                () => AnswerAsync([.. cluster], stop),
+                stop);
         }
     }
 
@@ -130,11 +84,12 @@ internal sealed partial class RollCallJob(IServiceProvider services, ILogger<Rol
         while (await OutcomeAsync() is { } objection)
         {
             mayObject = true;
-            if (!await TellAsync(objection) || objection.KeepsQuorum
-                || time.GetElapsedTime(began) >= RollCall.PatienceDefault)
+            var isReplaced = !await TellAsync(objection);
+            if (isReplaced || objection.KeepsQuorum || time.GetElapsedTime(began) >= RollCall.PatienceDefault)
             {
                 LogObjection(objection.Problem!);
                 _answered[current.ClusterId] = question.Id;
+                await (isReplaced ? AnswerAsync(hosts, stop) : Task.CompletedTask); // The next turn may be too late.
                 return;
             }
 

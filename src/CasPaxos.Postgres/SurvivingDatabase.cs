@@ -28,6 +28,8 @@ internal sealed class SurvivingDatabase(NpgsqlConnection connection, DatabaseFac
 
     public StoredIdentity Identity => facts.Identity;
 
+    public IReadOnlyList<Guid> Formers { get; private init; } = [];
+
     public long RowsEstimate => facts.RowsEstimate;
 
     /// <exception cref="ArgumentException">The connection string is malformed.</exception>
@@ -43,7 +45,8 @@ internal sealed class SurvivingDatabase(NpgsqlConnection connection, DatabaseFac
             var facts = await DatabaseFacts.ReadAsync(connection, cancellationToken);
             if (facts is { Identity.Unreadable: null })
             {
-                return new SurvivingDatabase(connection, facts);
+                var formers = await ReadFormersAsync(connection, cancellationToken);
+                return new SurvivingDatabase(connection, facts) { Formers = formers };
             }
 
             problem = facts?.Identity.Unreadable ?? "it holds no acceptor.";
@@ -82,4 +85,19 @@ internal sealed class SurvivingDatabase(NpgsqlConnection connection, DatabaseFac
     }
 
     public ValueTask DisposeAsync() => connection.DisposeAsync();
+
+    private static async Task<Guid[]> ReadFormersAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
+    {
+        await using var command = new NpgsqlCommand(
+            "SELECT formers FROM caspaxos.rejoin JOIN caspaxos.identity USING (incarnation)", connection);
+        try
+        {
+            return await command.ExecuteScalarAsync(cancellationToken) as Guid[] ?? [];
+        }
+        catch (PostgresException failure)
+            when (PostgresFailures.IsMissingObject(failure) || PostgresFailures.IsMissingRight(failure))
+        {
+            return []; // A database of release 0.8 lacks the table. The scan explains a missing right.
+        }
+    }
 }

@@ -11,6 +11,7 @@ internal sealed class ManifestLabel(IServiceProviderIsService services) : IGrain
     public const string VersionProperty = "caspaxos.version";
     public const string FiltersProperty = "caspaxos.filters";
     public const string GuardProperty = "caspaxos.eviction-guard";
+    public const string RejoinProperty = "caspaxos.rejoin";
 
     /// <summary>The grain type that only silos with the register service have.</summary>
     public static readonly GrainType AcceptorType = GrainType.Create("caspaxos.acceptor");
@@ -29,6 +30,7 @@ internal sealed class ManifestLabel(IServiceProviderIsService services) : IGrain
         if (grainClass.IsAssignableTo(typeof(IManagementGrain)))
         {
             properties[VersionProperty] = Versions.Software;
+            properties[RejoinProperty] = "true";
         }
 
         AddForLastRelease(grainClass, grainType, properties);

@@ -9,10 +9,10 @@ namespace CasPaxos.Registers.Rejoining;
 /// <summary>What a <see cref="RollCall"/> asks before a rejoin.</summary>
 /// <param name="Slot">The replica.</param>
 /// <param name="Start">
-/// The <see cref="RejoinCandidate.Start"/> that each silo must find. Null if the database is at the address in the
-/// configuration, so that a silo which reaches nothing there does not object.
+/// The <see cref="RejoinCandidate.Start"/> that each silo must find. A silo that reaches nothing objects too, because
+/// the replica's server may only be full, or restarting.
 /// </param>
-internal sealed record RejoinQuestion(int Slot, string? Start);
+internal sealed record RejoinQuestion(int Slot, string Start);
 
 /// <summary>
 /// The checks before a fence (rule R1). A copy of a database looks like its promoted standby, so only the silos can
@@ -37,11 +37,6 @@ internal sealed class RejoinProof(Configuration current, IReadOnlyList<OpenedSlo
             return $"still uses replica {question.Slot} at {store.Address}, so another silo has found a copy of it.";
         }
 
-        if (question.Start is null)
-        {
-            return null;
-        }
-
         var elsewhere = $"does not find that database at {store.Address}.";
         try
         {
@@ -59,16 +54,14 @@ internal sealed class RejoinProof(Configuration current, IReadOnlyList<OpenedSlo
         RegisterClient registers, RejoinCandidate found, Func<string, NewMember?> find, CancellationToken stop)
     {
         var (member, own) = (current.Members[slot], slots[slot]!.Store!.Address);
-        var isElsewhere = member.Address != own;
-        using var recorded = isElsewhere && member.Address is { } address ? find(address) : null;
+        using var recorded = member.Address != own && member.Address is { } address ? find(address) : null;
         if (recorded is not null && Holds(await recorded.ProbeAsync(stop), member.Incarnation))
         {
             throw new ClusterException(
                 $"it is intact at {member.Address}, and {own} has a copy of it. Correct the settings of this silo.");
         }
 
-        var question = RollCallQuestion.Of(
-            current, new RejoinQuestion(slot, isElsewhere ? found.Start : null), registers.Time.GetUtcNow());
+        var question = RollCallQuestion.Of(current, new RejoinQuestion(slot, found.Start), registers.Time.GetUtcNow());
         await new RollCall(static _ => { }).AskAsync(registers, question, stop);
     }
 

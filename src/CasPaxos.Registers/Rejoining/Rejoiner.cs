@@ -46,6 +46,9 @@ internal sealed class Rejoiner(
     /// <summary>Gets the slot that votes again, and the number of its rows that were changed.</summary>
     public Action<int, long>? OnRejoined { get; init; }
 
+    /// <summary>Names a silo that may be unable to object to a rejoin; null if there is none.</summary>
+    public Func<string?> FindOlderSilo { get; init; } = static () => null;
+
     private MembershipChanges Changes => new(registers, new());
 
     private TimeProvider Time => registers.Time;
@@ -106,9 +109,9 @@ internal sealed class Rejoiner(
 
     public void Dispose() => OpenedCluster.Close(_tables.Values);
 
-    /// <summary>True if the present epoch has begun with the fence of a slot.</summary>
-    public static bool IsFenceOf(ConfigurationRecord record, int slot) =>
-        record.History.Any(one => one.Epoch == record.Configuration.Epoch && one.What == Begun(slot));
+    /// <summary>True if an epoch, by default the present one, has begun with the fence of a slot.</summary>
+    public static bool IsFenceOf(ConfigurationRecord record, int slot, long? epoch = null) =>
+        record.History.Any(one => one.Epoch == (epoch ?? record.Configuration.Epoch) && one.What == Begun(slot));
 
     private static string Begun(int slot) => $"replica {slot} rejoins, because its database was promoted or restored";
 
@@ -177,6 +180,13 @@ internal sealed class Rejoiner(
     private async Task ProveAsync(
         Configuration current, int slot, IRejoinTables tables, RejoinCandidate found, CancellationToken stop)
     {
+        if (FindOlderSilo() is { } silo)
+        {
+            throw new ClusterException(
+                $"silo {silo} is not known to run release 0.9 or later, so it may still use the replica. Upgrade it, " +
+                "or run 'caspaxos cluster refill'.");
+        }
+
         var proof = new RejoinProof(current, open(current), slot);
         await proof.CheckOthersAsync(tables, stop);
         if (_refusal is { } last && Time.GetElapsedTime(last.At) < AskAgainAfter)

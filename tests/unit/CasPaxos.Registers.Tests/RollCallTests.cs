@@ -119,6 +119,30 @@ public sealed class RollCallTests
         Assert.StartsWith("Silo z has had no answer from the members after the change. Give", refusal.Message);
     }
 
+    /// <summary>The asker reaches a copy in place of one replica, so that one lacks the question (rule R1).</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task A_silo_finds_the_question_about_a_rejoin_in_its_first_turn(int copied)
+    {
+        var stores = _first.Incarnations.Select(member => new MemoryAcceptor(member, _first)).ToList();
+        var asker = new RegisterClient(
+            _first,
+            [.. stores.Select((store, slot) => slot == copied ? new MissingAcceptor("A copy.") : (IAcceptor)store)],
+            time: _time);
+        await RollCallQuestion.In(asker).UpdateAsync(_ => _question, default);
+        var answers = 0;
+
+        await new RollCallWatch(hasRejoins: true).PeekAsync(
+            _first.Epoch,
+            [.. stores.Select((store, slot) => new OpenedSlot(store, _first.Incarnations[slot], true, null!))],
+            () => Task.FromResult(answers++),
+            default);
+
+        Assert.Equal(1, answers);
+    }
+
     private Task<Objection?> TryAsync(RollCallQuestion question, int unusable)
     {
         var slots = _first.Incarnations.Select((member, slot) => new OpenedSlot(

@@ -1,7 +1,9 @@
 using System.Runtime.CompilerServices;
 using CasPaxos.Partitions;
+using CasPaxos.Reconfiguration;
 using CasPaxos.Records;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Rejoining;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Roots;
 
@@ -12,6 +14,9 @@ internal interface ISurvivingStore : IAsyncDisposable
 {
     /// <summary>The identity of the store; null if it is damaged.</summary>
     StoredIdentity? Identity { get; }
+
+    /// <summary>The earlier incarnations of a store that is rejoining; none for any other (rule R2).</summary>
+    IReadOnlyList<Guid> Formers => [];
 
     /// <summary>Each finding of damage, with the store, and what may be missing or old because of it.</summary>
     IReadOnlyList<string> Damage => [];
@@ -32,12 +37,16 @@ internal sealed class Salvage
 {
     private readonly IReadOnlyList<ISurvivingStore> _stores;
     private readonly Configuration _configuration;
+    private readonly IReadOnlyList<ConfigurationRecord> _records;
     private readonly bool _isClusterKnown;
 
+    /// <param name="stores">The survivors.</param>
+    /// <param name="records">Their copies of the configuration register, whose history names the rejoins.</param>
     /// <exception cref="ClusterException">The stores are not members of one cluster, or hold nothing.</exception>
-    public Salvage(IReadOnlyList<ISurvivingStore> stores)
+    public Salvage(IReadOnlyList<ISurvivingStore> stores, IReadOnlyList<ConfigurationRecord>? records = null)
     {
         _stores = stores;
+        _records = records ?? [];
         var newest = stores.Select(static store => store.Identity?.Configuration).OfType<Configuration>()
             .GroupBy(static one => one.ClusterId).MaxBy(static cluster => cluster.Count())
             ?.MaxBy(static one => one.Epoch);
@@ -53,8 +62,7 @@ internal sealed class Salvage
         foreach (var (index, store) in stores.Index())
         {
             // The rows of a former member would bring erased registers back. Alone, it is still better than nothing.
-            if (stores.Count > 1 && store.Identity is { } identity
-                && _configuration.FindSlot(identity.Incarnation) is null)
+            if (stores.Count > 1 && store.Identity is { } identity && SlotOf(store) is null)
             {
                 throw new ClusterException(
                     $"Store {index + 1} is no member of cluster {newest?.ClusterId ?? identity.ClusterId} in epoch " +
@@ -64,14 +72,40 @@ internal sealed class Salvage
     }
 
     /// <summary>The damage of all stores.</summary>
-    public IReadOnlyList<string> Damage => [.. _stores.SelectMany(static store => store.Damage), .. FindLostTeams()];
+    public IReadOnlyList<string> Damage =>
+        [.. _stores.SelectMany(static store => store.Damage), .. FindLostTeams(), .. FindFormerServers()];
 
     /// <summary>
     /// False if the stores were only joining, or had left. Many registers may then be missing or old.
     /// </summary>
-    public bool MayHaveFullMember => _stores.Any(store => store.Identity is not { } identity
-        || (_configuration.FindSlot(identity.Incarnation) is { } slot
-            && _configuration.Before.Contains(slot)));
+    public bool MayHaveFullMember => _stores.Any(store => store.Identity is null
+        || (SlotOf(store) is { } slot && _configuration.Before.Contains(slot)));
+
+    /// <summary>Also reads the history, if a store knows that it is no member any more.</summary>
+    /// <exception cref="ClusterException">The stores are not members of one cluster, or hold nothing.</exception>
+    public static async Task<Salvage> OpenAsync(IReadOnlyList<ISurvivingStore> stores, CancellationToken stop)
+    {
+        var hasLeft = stores.Any(static one => one.Identity?.Configuration is { } own && FindSlot(own, one) is null);
+        var request = new ScanRequest(Epoch: 0, ConfigurationRecord.Key.Text, After: null, Limit: 1);
+        List<ConfigurationRecord> records = [];
+        foreach (var store in hasLeft ? stores : [])
+        {
+            try
+            {
+                if ((await store.ScanAsync(request with { WithValues = true }, stop)).Rows is [var row, ..]
+                    && row.Key == ConfigurationRecord.Key && RegisterCopies.TryDecode(row.Value) is { } copy)
+                {
+                    records.Add(ConfigurationCodec.Decode(copy.Payload.Span));
+                }
+            }
+            catch (Exception failure) when (failure is ClusterException or RecordFormatException)
+            {
+                // Another store may have an intact copy.
+            }
+        }
+
+        return new(stores, records);
+    }
 
     /// <summary>Describes the file. The id of the cluster is empty if no store has kept it.</summary>
     public ExportHeader Describe(string prefix, DateTimeOffset now) => new(
@@ -134,9 +168,41 @@ internal sealed class Salvage
         }
     }
 
+    private static int? FindSlot(Configuration configuration, ISurvivingStore store) => store.Identity is { } identity
+        ? store.Formers.Append(identity.Incarnation).Max(configuration.FindSlot)
+        : null;
+
     /// <returns>Null if the store is no member, or if its identity is damaged.</returns>
-    private int? SlotOf(ISurvivingStore store) =>
-        store.Identity is { } identity ? _configuration.FindSlot(identity.Incarnation) : null;
+    private int? SlotOf(ISurvivingStore store) => FindSlot(_configuration, store) ?? FindFencedSlot(store);
+
+    /// <summary>
+    /// Recognises a server that a rejoin has shut out (rule R3). Until the reconciliation has ended, it may have the
+    /// only surviving copy of a write.
+    /// </summary>
+    private int? FindFencedSlot(ISurvivingStore store)
+    {
+        if (store.Identity?.Configuration is not { } own || own.ClusterId != _configuration.ClusterId)
+        {
+            return null;
+        }
+
+        // It may have been told of its fence. If not, only a rejoin changes the incarnation of a member that stays.
+        var slot = FindSlot(own, store) ?? own.All.ToList().Cast<int?>().FirstOrDefault(
+            one => _records.Any(record => Rejoiner.IsFenceOf(record, one!.Value, own.Epoch)));
+        return slot is { } found && _configuration.All.Contains(found)
+            && own.Members[found].Since == _configuration.Members[found].Since
+                ? found
+                : null;
+    }
+
+    /// <summary>Nothing is erased during a rejoin, but only a store with its claim shows that it still lasts.</summary>
+    private IEnumerable<string> FindFormerServers() =>
+        from one in _stores.Index()
+        where _isClusterKnown && FindSlot(_configuration, one.Item) is null && FindFencedSlot(one.Item) is not null
+        where !_stores.Any(other =>
+            FindSlot(_configuration, other) is not null && other.Formers.Contains(one.Item.Identity!.Incarnation))
+        select $"Store {one.Index + 1} is a replica's server from before a rejoin. If that rejoin had ended, " +
+            "registers that were erased since then are back. In that case, leave the store out.";
 
     private IEnumerable<string> FindLostTeams()
     {

@@ -1,4 +1,3 @@
-using CasPaxos.Orleans;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
@@ -107,7 +106,7 @@ internal sealed class FailoverServers(TestScope scope, DatabaseAdmin[] servers) 
 
     public async Task<CliResult> SucceedAsync(params string[] arguments)
     {
-        var result = await CliProcess.RunAsync([.. arguments, .. Direct]);
+        var result = await Cli.RunAsync([.. arguments, .. Direct]);
         Assert.True(result.ExitCode == 0, result.ToString());
         return result;
     }

@@ -1,6 +1,5 @@
 using CasPaxos.Checker;
 using CasPaxos.Increments;
-using CasPaxos.Orleans;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Backups;
 using CasPaxos.Testing;

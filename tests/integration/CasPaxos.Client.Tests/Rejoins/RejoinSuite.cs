@@ -6,6 +6,8 @@ using CasPaxos.Registers.Healing;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Rejoining;
 using CasPaxos.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Metadata;
 using static CasPaxos.Client.Tests.FailoverServers;
 
 namespace CasPaxos.Client.Tests;
@@ -84,24 +86,24 @@ public abstract class RejoinSuite(DatabaseProduct product)
     }
 
     [Theory]
-    [InlineData(false, "it is intact at")]
-    [InlineData(true, "still uses replica 1")]
+    [InlineData(false, true, "it is intact at")]
+    [InlineData(true, true, "still uses replica 1")]
+    [InlineData(true, false, "does not find that database")]
     [Trait("Category", "Slow")]
-    public async Task A_clone_that_one_silo_reaches_does_not_fence_the_replica_out(bool hasAddress, string reason)
+    public async Task A_clone_that_one_silo_reaches_does_not_fence_the_replica_out(
+        bool hasAddress, bool takesConnections, string reason)
     {
         await using var cluster = await StartAsync(product);
         await cluster.PromoteAsync(await cluster[1].CopyFilesAsync());
         await cluster.StartSiloAsync(cluster.ServerOf(1));
         var clone = cluster.ServerOf(3);
+        await (takesConnections ? Task.CompletedTask : cluster[1].Server.KillAsync());
         if (hasAddress)
         {
             cluster.Switch(1);
         }
 
-        var mistaken = JobRunner.Of(await cluster.StartSiloAsync(hasAddress ? null : clone));
-        await Eventually.ReachedAsync(
-            () => Task.FromResult(Array.Find(mistaken.Describe(), static job => job.Name == "rejoin")?.LastError),
-            error => error?.Contains(reason, StringComparison.Ordinal) == true);
+        await WaitsAsync(await cluster.StartSiloAsync(hasAddress ? null : clone), reason);
 
         Assert.Equal(1, (await cluster.ReadRecordAsync()).Configuration.Epoch);
         var untouched = await DatabaseStores.Of(clone, 1, PatientOptions.Acceptors).ProbeAsync(default);
@@ -145,6 +147,44 @@ public abstract class RejoinSuite(DatabaseProduct product)
 
     [Fact]
     [Trait("Category", "Slow")]
+    public async Task A_salvage_during_a_rejoin_takes_the_claimed_database_and_the_former_primary()
+    {
+        await using var scope = new TestScope();
+        await using var cluster = await StartAsync(product);
+        await cluster.PromoteAsync(await cluster[1].CopyFilesAsync());
+        await cluster[2].Server.KillAsync();
+        await cluster.PutAsync("only", "v");
+        await cluster[2].Server.RestartAsync();
+        await cluster.RejoinedAsync(2, former: Guid.Empty);
+        cluster.Switch(1);
+        using var tables = cluster.TablesOf(1);
+        var found = (await tables.ExamineAsync(default))!;
+        await tables.ClaimAsync(found.Incarnation, RejoinRules.ClaimOf(found, Guid.NewGuid()), default);
+        await SalvageAsync(warns: false, 1, 2);
+
+        using var interrupted = cluster.NewRejoiner(static (_, _) => throw new OperationCanceledException());
+        await Assert.ThrowsAsync<OperationCanceledException>(() => RunAsync(interrupted));
+        await cluster.AcceptorOf(2).ConfigureAsync((await cluster.ReadRecordAsync()).Configuration, default);
+        await cluster[0].Server.KillAsync();
+
+        Assert.DoesNotContain("\"only\"", await SalvageAsync(warns: false, 1, 2), StringComparison.Ordinal);
+        Assert.Contains("\"only\"", await SalvageAsync(warns: true, 3, 2), StringComparison.Ordinal);
+        Assert.Contains("\"only\"", await SalvageAsync(warns: false, 3, 2, 1), StringComparison.Ordinal);
+
+        async Task<string> SalvageAsync(bool warns, params int[] servers)
+        {
+            var file = Path.Combine(scope.NewFolder(), "salvaged.jsonl");
+            var from = servers.SelectMany(one => new[] { "--from", cluster[one].ConnectionString(Database) });
+            var result = await Cli.RunAsync(["salvage", file, .. from]);
+            Assert.True(File.Exists(file), result.ToString());
+            Assert.Equal(warns, result.Text.Contains("from before a rejoin", StringComparison.Ordinal));
+            return await File.ReadAllTextAsync(file);
+        }
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public async Task The_last_release_works_during_and_after_a_rejoin()
     {
         var released = await Baseline.BuildClientAsync(Baseline.Releases.First().Commit);
@@ -183,6 +223,11 @@ public abstract class RejoinSuite(DatabaseProduct product)
         },
         static problem => problem is null);
 
+    /// <summary>Returns when the job of a silo gives a reason why it waits.</summary>
+    private protected static Task WaitsAsync(IServiceProvider silo, string reason) => Eventually.ReachedAsync(
+        () => Task.FromResult(Array.Find(JobRunner.Of(silo).Describe(), static job => job.Name == "rejoin")?.LastError),
+        error => error?.Contains(reason, StringComparison.Ordinal) == true);
+
     private static Task<ScanPage> ListAsync(FailoverServers cluster, int slot) => cluster.AcceptorOf(slot).ScanAsync(
         new(cluster.Client.Configuration.Epoch, "", new RegisterKey("a"), Limit: 100) { WithValues = true }, default);
 
@@ -201,6 +246,20 @@ public abstract class RejoinSuite(DatabaseProduct product)
 
 public sealed class RejoinOnPostgres() : RejoinSuite(DatabaseProduct.Postgres)
 {
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task No_replica_rejoins_while_a_silo_runs_that_could_not_object()
+    {
+        await using var cluster = await StartAsync(DatabaseProduct.Postgres);
+        await cluster[1].PromoteAsync();
+
+        var silo = await cluster.StartSiloAsync(
+            configure: static one => one.Services.AddSingleton<IGrainPropertiesProvider>(new LastReleaseLabel()));
+
+        await WaitsAsync(silo, "is not known to run release 0.9");
+        Assert.Equal(1, (await cluster.ReadRecordAsync()).Configuration.Epoch);
+    }
+
     [Fact]
     [Trait("Category", "Slow")]
     public async Task A_database_of_an_earlier_release_rejoins_after_its_script_has_run()
@@ -228,6 +287,13 @@ public sealed class RejoinOnPostgres() : RejoinSuite(DatabaseProduct.Postgres)
         Assert.Equal(0, await cluster[1].CountAsync(
             "pg_proc WHERE proname LIKE 'rejoin%' AND has_function_privilege('caspaxos_acceptor', oid, 'EXECUTE')",
             Database));
+    }
+
+    /// <summary>Gives a silo the manifest of release 0.8.</summary>
+    private sealed class LastReleaseLabel : IGrainPropertiesProvider
+    {
+        public void Populate(Type grainClass, GrainType grainType, Dictionary<string, string> properties) =>
+            properties.Remove("caspaxos.rejoin");
     }
 }
 
