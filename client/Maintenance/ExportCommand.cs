@@ -149,7 +149,7 @@ internal static class ExportCommand
                 stores.Add(await OpenAsync(PathText.Read(source), context.Token));
             }
 
-            var salvage = await Salvage.OpenAsync(stores, context.Token);
+            var salvage = await Registers.Maintenance.Salvage.OpenAsync(stores, context.Token);
             if (!salvage.MayHaveFullMember)
             {
                 context.Printer.Note("Warning: this store was only joining, or had left. It may lack many changes.");
