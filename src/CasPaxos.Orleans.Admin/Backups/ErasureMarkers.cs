@@ -21,29 +21,38 @@ internal static class ErasureMarkers
             return;
         }
 
-        var owners = new List<GrainOwner>();
-        await FileGrains.VisitAsync(
-            file, options, (key, owner) => owners.AddRange(options.Withheld.Contains(key) ? [owner] : []), stop);
-        foreach (var keys in owners.DistinctBy(static one => (one.Service, one.Id))
-            .Select(static one => new GrainKeys(one.Service, one.Id)))
+        var grains = new HashSet<(string Service, GrainId Id)>();
+        await FileGrains.VisitAsync(file, options, AddIfWithheld, stop);
+        foreach (var service in grains.GroupBy(static grain => grain.Service))
         {
             // Grains still write to the source of a prepared move, and a marker would hide these states later.
-            var moves = (await MoveRecord.ListAsync(registers, keys.Service, stop)).Select(static move => move.Record)
+            var moves = (await MoveRecord.ListAsync(registers, service.Key, stop)).Select(static move => move.Record)
                 .Where(static move => move.Stage != MoveStage.Prepared).ToList();
-            var rule = new ForgetRule(keys, moves, Guid.NewGuid(), registers.Time.GetUtcNow());
-            var markers = rule.ListGrainMarkers().ToDictionary(static one => one.Key, static one => one.Marker!);
-            if (options.Withheld.Contains(keys.Events.Text))
+            foreach (var (key, marker) in service.SelectMany(grain => ListMarkers(new(grain.Service, grain.Id), moves)))
             {
-                markers[keys.Events] = ClearedLog.Encode(keys.EventsName, Guid.NewGuid(), registers.Time.GetUtcNow());
+                registers.AnswerOrThrow(key, await registers.ExecuteAsync(key, new Change.Create(marker), stop));
+            }
+        }
+
+        void AddIfWithheld(string key, GrainOwner owner)
+        {
+            if (options.Withheld.Contains(key))
+            {
+                grains.Add((owner.Service, owner.Id));
+            }
+        }
+
+        IEnumerable<(RegisterKey Key, byte[] Marker)> ListMarkers(GrainKeys keys, List<MoveRecord> moves)
+        {
+            var now = registers.Time.GetUtcNow();
+            foreach (var change in new ForgetRule(keys, moves, Guid.NewGuid(), now).ListGrainMarkers())
+            {
+                yield return (change.Key, change.Marker!);
             }
 
-            foreach (var (key, marker) in markers)
+            if (options.Withheld.Contains(keys.Events.Text))
             {
-                var outcome = await registers.ExecuteAsync(key, new Change.Create(marker), stop);
-                if (outcome is not (Outcome.Applied or Outcome.Refused))
-                {
-                    throw registers.ToException(key, outcome);
-                }
+                yield return (keys.Events, ClearedLog.Encode(keys.EventsName, Guid.NewGuid(), now));
             }
         }
     }
