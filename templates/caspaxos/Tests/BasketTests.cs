@@ -14,13 +14,13 @@ public sealed class BasketTests
         await using var nodes = await builder.UseCasPaxosClusterAsync();
         builder.ConfigureSilo((_, silo) => BasketView.AddTo(silo));
         await using var cluster = builder.Build();
-        await cluster.DeployAsync();
+        await cluster.DeployAsync(patience.Token);
         var first = cluster.Client.GetGrain<IBasketGrain>("ada");
         await first.AddAsync("apples");
 
-        var home = await cluster.Client.GetGrain<IManagementGrain>(0).GetActivationAddress(first);
+        var home = await cluster.Client.GetGrain<IManagementGrain>(0).GetActivationAddress(first, patience.Token);
         Assert.NotNull(home);
-        await cluster.KillSiloAsync(cluster.GetSiloForAddress(home)!);
+        await cluster.KillSiloAsync(cluster.GetSiloForAddress(home)!, patience.Token);
         await nodes.StopNodeAsync(0);
 
         var survivor = cluster.GetActiveSilos().First().ServiceProvider;
