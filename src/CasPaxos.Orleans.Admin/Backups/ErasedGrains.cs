@@ -21,7 +21,9 @@ internal static class ErasedGrains
             return (options, null);
         }
 
-        var (keys, grains, hasGrains) = (new HashSet<string>(), new HashSet<SelectedGrain>(), false);
+        var keys = new HashSet<string>();
+        var grains = new HashSet<SelectedGrain>();
+        var hasGrains = false;
         var tests = erasures.ConvertAll(static one => (WasErased: one.Names.ToTest(), one.Moment));
         await FileGrains.VisitAsync(file, options, Judge, stop);
         if (hasGrains && !options.AcceptLoss)
@@ -58,7 +60,8 @@ internal static class ErasedGrains
         RegisterClient registers, Stream file, ImportOptions options, CancellationToken stop)
     {
         using var reader = new ExportReader(file);
-        var (header, moment) = (reader.Header, reader.Header.Moment ?? reader.Header.Began);
+        var header = reader.Header;
+        var moment = header.Moment ?? header.Began;
         var erasures = options.Later.Select(ForgottenNames.In).OfType<ForgottenNames>()
             .Select(later => (later.Since(ForgottenNames.In(header)), moment)).ToList();
         if (!options.IsRestore && (await ForgottenNames.In(registers).ReadAsync(stop)).Value is { } present)

@@ -36,7 +36,8 @@ internal static class RestoredGrains
         }
 
         var types = await listTypes([.. declared.Select(static key => key.Type)]);
-        var (deactivation, answers) = (new Deactivation(registers), new List<DeactivatedSilos>());
+        var deactivation = new Deactivation(registers);
+        var answers = new List<DeactivatedSilos>();
         foreach (var some in types.Where(type => services.Contains(type.Service)).Chunk(UndoNotices.CountMax / 2))
         {
             answers.AddRange(await Task.WhenAll(some.Select(type => deactivation.RunAsync(type, stop))));

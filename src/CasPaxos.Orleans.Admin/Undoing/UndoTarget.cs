@@ -114,7 +114,8 @@ internal sealed class UndoTarget(GrainSelector? named, string? serviceId)
         Func<IEnumerable<ExportLine>, Task<T>> select,
         CancellationToken stop)
     {
-        var (selected, hasMissed) = (await select(lines), false);
+        var selected = await select(lines);
+        var hasMissed = false;
         await (_large.Count == 0 ? Task.CompletedTask : again(IdentifyAsync));
         if (hasMissed)
         {

@@ -53,7 +53,8 @@ internal sealed class RejoinProof(Configuration current, IReadOnlyList<OpenedSlo
     public async Task AskSilosAsync(
         RegisterClient registers, RejoinCandidate found, Func<string, NewMember?> find, CancellationToken stop)
     {
-        var (member, own) = (current.Members[slot], slots[slot]!.Store!.Address);
+        var member = current.Members[slot];
+        var own = slots[slot]!.Store!.Address;
         using var recorded = member.Address != own && member.Address is { } address ? find(address) : null;
         if (recorded is not null && Holds(await recorded.ProbeAsync(stop), member.Incarnation))
         {
