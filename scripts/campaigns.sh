@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Builds and runs one of the campaigns that docs/testing.md describes. The exit status is 1 if it finds a problem.
+# Builds and runs one of the campaigns that docs/internals/testing.md describes. The exit status is 1 if it finds a
+# problem.
 #
 #   scripts/campaigns.sh NAME [--defaults]
 #   scripts/campaigns.sh --list

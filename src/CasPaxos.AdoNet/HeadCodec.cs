@@ -7,7 +7,7 @@ using CasPaxos.Rejoining;
 
 namespace CasPaxos.AdoNet;
 
-/// <summary>The stored form of a <see cref="HeadState"/>: JSON, as docs/formats.md describes it.</summary>
+/// <summary>The stored form of a <see cref="HeadState"/>: JSON, as docs/internals/formats.md describes it.</summary>
 internal static partial class HeadCodec
 {
     /// <summary>The format of the head, and with it of all three tables.</summary>

@@ -2,7 +2,7 @@ using System.Reflection;
 
 namespace CasPaxos.Registers;
 
-/// <summary>What this process tells others about its version (docs/design.md, Versions).</summary>
+/// <summary>What this process tells others about its version (docs/internals/design.md, Versions).</summary>
 internal static class Versions
 {
     /// <summary>

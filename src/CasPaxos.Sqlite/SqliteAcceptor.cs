@@ -13,9 +13,9 @@ using CasPaxos.Sqlite.Storage;
 namespace CasPaxos.Sqlite;
 
 /// <summary>
-/// An acceptor whose registers are rows of one SQLite file of this process (docs/architecture.md). Each batch is one
-/// transaction: it reads the rows, <see cref="PromiseMemory.Decide"/> decides, and it writes the rows. The acceptor
-/// answers after the commit; most prepares need none (rules 2 to 4). Safe for concurrent use.
+/// An acceptor whose registers are rows of one SQLite file of this process (docs/internals/architecture.md). Each batch
+/// is one transaction: it reads the rows, <see cref="PromiseMemory.Decide"/> decides, and it writes the rows. The
+/// acceptor answers after the commit; most prepares need none (rules 2 to 4). Safe for concurrent use.
 /// </summary>
 internal sealed class SqliteAcceptor
     : IAcceptor, ISnapshotSource, IJournalSource, IDiskAcceptor, IDisposable, IAsyncDisposable

@@ -5,7 +5,7 @@ namespace CasPaxos.Orleans.Storage;
 
 /// <summary>
 /// Every kind of register that the providers write. Undo, forget, the rehearsal, the mirror, a restore and the console
-/// ask this catalogue what a key is. docs/architecture.md says how to add a kind. Pure.
+/// ask this catalogue what a key is. docs/internals/architecture.md says how to add a kind. Pure.
 /// </summary>
 internal static class StoredKinds
 {

@@ -5,7 +5,7 @@ using Orleans.Metadata;
 
 namespace CasPaxos.Orleans;
 
-/// <summary>Writes the version of this silo into its manifest (docs/design.md, Versions).</summary>
+/// <summary>Writes the version of this silo into its manifest (docs/internals/design.md, Versions).</summary>
 internal sealed class ManifestLabel(IServiceProviderIsService services) : IGrainPropertiesProvider
 {
     public const string VersionProperty = "caspaxos.version";

@@ -1,8 +1,8 @@
 namespace CasPaxos.Orleans.Streaming;
 
 /// <summary>
-/// The rules by which a provider gets more queues (docs/design.md, Streams). The new number is a multiple of the old
-/// one, so each new queue takes its streams from exactly one parent. No I/O, and no clock.
+/// The rules by which a provider gets more queues (docs/internals/design.md, Streams). The new number is a multiple of
+/// the old one, so each new queue takes its streams from exactly one parent. No I/O, and no clock.
 /// </summary>
 internal static class SplitRules
 {

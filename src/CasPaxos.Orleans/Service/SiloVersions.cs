@@ -2,7 +2,9 @@ using CasPaxos.Orleans.Placement;
 
 namespace CasPaxos.Orleans.Service;
 
-/// <summary>Knows the software of all active silos, from their manifests (docs/design.md, Versions).</summary>
+/// <summary>
+/// Knows the software of all active silos, from their manifests (docs/internals/design.md, Versions).
+/// </summary>
 internal sealed class SiloVersions(IClusterManifestProvider manifests)
 {
     /// <summary>Returns the version of a silo's software; null if it is not known.</summary>

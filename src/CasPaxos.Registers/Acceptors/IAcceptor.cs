@@ -3,8 +3,8 @@ using CasPaxos.Acceptors;
 namespace CasPaxos.Registers.Acceptors;
 
 /// <summary>
-/// One acceptor: the interface between the protocol and storage (docs/architecture.md, Layers). The proposer treats all
-/// implementations alike. Safe for concurrent use.
+/// One acceptor: the interface between the protocol and storage (docs/internals/architecture.md, Layers). The proposer
+/// treats all implementations alike. Safe for concurrent use.
 /// </summary>
 public interface IAcceptor
 {

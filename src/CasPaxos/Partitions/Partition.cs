@@ -7,7 +7,7 @@ namespace CasPaxos.Partitions;
 
 /// <summary>
 /// Finds the partition of a key. Stored data is found by this function, so its results must never change
-/// (docs/design.md, From key to partition).
+/// (docs/internals/design.md, From key to partition).
 /// </summary>
 internal static class Partition
 {

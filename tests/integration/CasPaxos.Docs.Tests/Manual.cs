@@ -26,7 +26,7 @@ internal sealed partial record Manual(string Name, IReadOnlyDictionary<string, s
     /// Leaves out the readmes of packages and deployments, which need feeds and other machines, and the page on
     /// testing, whose commands start tests and campaigns.
     /// </summary>
-    public IEnumerable<string> Pages => Texts.Keys.Except(["docs/testing.md"])
+    public IEnumerable<string> Pages => Texts.Keys.Where(page => Path.GetFileName(page) != "testing.md")
         .Where(page => page is "README.md" or "samples/README.md" || page.StartsWith("docs/", StringComparison.Ordinal))
         .Order(StringComparer.Ordinal);
 

@@ -11,11 +11,7 @@ public sealed partial class PublicApiTests
     private const BindingFlags Declared = BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance
         | BindingFlags.Static | BindingFlags.DeclaredOnly;
 
-    private static readonly string[] ForContributors =
-    [
-        "docs/architecture.md", "docs/design.md", "docs/divergence.md", "docs/formats.md", "docs/testing.md",
-        "docs/reference/design.md", "docs/reference/rule-tests.md",
-    ];
+    private const string ForContributors = "docs/internals/";
 
     /// <summary>The upgrade notes also name what is gone.</summary>
     private static readonly string[] AboutThePast = ["docs/older-releases.md", "docs/reference/upgrade.md"];
@@ -23,7 +19,8 @@ public sealed partial class PublicApiTests
     private static readonly HashSet<string> Shown =
     [
         .. from page in Manual.Today.Texts
-           where !ForContributors.Contains(page.Key) && !AboutThePast.Contains(page.Key)
+           where !page.Key.StartsWith(ForContributors, StringComparison.Ordinal)
+           where !AboutThePast.Contains(page.Key)
            from code in Code().Matches(page.Value)
            from word in Word().Matches(code.Value)
            select word.Value,

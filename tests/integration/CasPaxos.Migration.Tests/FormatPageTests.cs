@@ -3,13 +3,15 @@ using CasPaxos.Testing;
 
 namespace CasPaxos.Migration.Tests;
 
-/// <summary>The table of docs/formats.md has the numbers of today's code, and those of each release's code.</summary>
+/// <summary>
+/// The table of docs/internals/formats.md has the numbers of today's code, and those of each release's code.
+/// </summary>
 public sealed partial class FormatPageTests
 {
     /// <summary>The cells of each row, beginning with the head.</summary>
     private static readonly string[][] Table =
     [
-        .. File.ReadLines(Checkout.PathOf("docs", "formats.md"))
+        .. File.ReadLines(Checkout.PathOf("docs", "internals", "formats.md"))
             .Where(line => line.StartsWith('|') && !line.StartsWith("| ---", StringComparison.Ordinal))
             .Select(line => line.Split('|', StringSplitOptions.TrimEntries)[1..^1]),
     ];

@@ -1,8 +1,8 @@
 namespace CasPaxos.Checker.Tests;
 
 /// <summary>
-/// What clients saw when published implementations had a bug (docs/design.md, Traps), and what they would have seen
-/// without the bug.
+/// What clients saw when published implementations had a bug (docs/internals/design.md, Traps), and what they would
+/// have seen without the bug.
 /// </summary>
 public sealed class TrapHistoryTests
 {

@@ -14,7 +14,7 @@ public sealed class PartitionTests
         "/", "/", "/", "a", "cart", "%2F", "\0", "\u0001", "ß", "😀", new('k', 120), new('€', 100),
     ];
 
-    // The numbers were calculated by another program, from the description in docs/design.md.
+    // The numbers were calculated by another program, from the description in docs/internals/design.md.
     [Theory]
     [InlineData("greeting", 3175)]
     [InlineData("größe/😀", 3066)]

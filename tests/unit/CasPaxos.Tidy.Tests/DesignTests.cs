@@ -3,15 +3,17 @@ using System.Text.RegularExpressions;
 namespace CasPaxos.Tidy.Tests;
 
 /// <summary>
-/// Comments and tests cite safety rules and traps by number. docs/design.md explains the rules, and
-/// docs/reference/rule-tests.md names the tests of each rule and trap. <see cref="TidyTests"/> checks for all pages
+/// Comments and tests cite safety rules and traps by number. docs/internals/design.md explains the rules, and
+/// docs/internals/rule-tests.md names the tests of each rule and trap. <see cref="TidyTests"/> checks for all pages
 /// that linked files exist.
 /// </summary>
 public sealed partial class DesignTests
 {
-    private static readonly string Design = File.ReadAllText(Path.Combine(Repository.Root, "docs", "design.md"));
+    private static readonly string Folder = Path.Combine(Repository.Root, "docs", "internals");
 
-    private static readonly string CatalogPath = Path.Combine(Repository.Root, "docs", "reference", "rule-tests.md");
+    private static readonly string Design = File.ReadAllText(Path.Combine(Folder, "design.md"));
+
+    private static readonly string CatalogPath = Path.Combine(Folder, "rule-tests.md");
 
     private static readonly string Catalog = File.ReadAllText(CatalogPath);
 

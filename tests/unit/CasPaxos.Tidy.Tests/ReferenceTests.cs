@@ -3,7 +3,7 @@ using System.Xml.Linq;
 
 namespace CasPaxos.Tidy.Tests;
 
-/// <summary>Dependencies between projects have one direction (docs/architecture.md, Layers).</summary>
+/// <summary>Dependencies between projects have one direction (docs/internals/architecture.md, Layers).</summary>
 public sealed class ReferenceTests
 {
     /// <summary>The projects and packages that each shipped project may refer to. It may refer to no others.</summary>
@@ -108,7 +108,7 @@ public sealed class ReferenceTests
                      where !project.Value.Exists(other => Leads(other, reference))
                      select $"{project.Key} --> {reference}";
 
-        var drawn = File.ReadLines(Path.Combine(Repository.Root, "docs", "architecture.md"))
+        var drawn = File.ReadLines(Path.Combine(Repository.Root, "docs", "internals", "architecture.md"))
             .Select(line => line.Trim()).Where(line => line.Contains(" --> ", StringComparison.Ordinal));
         Assert.Equal(arrows.Order(), drawn.Order());
     }

@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 namespace CasPaxos.Tidy.Tests;
 
 /// <summary>
-/// Brings the tables of docs/reference/rule-tests.md up to date. A row gets what cites its rule, and loses what no
+/// Brings the tables of docs/internals/rule-tests.md up to date. A row gets what cites its rule, and loses what no
 /// longer exists. It keeps the rest, because many older tests and mutants cite no rule.
 /// </summary>
 internal sealed partial class RuleCatalog(RuleIndex index)

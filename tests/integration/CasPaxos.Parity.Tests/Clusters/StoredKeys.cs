@@ -25,7 +25,7 @@ internal static class StoredKeys
 
         Assert.True(
             unknown.Count == 0,
-            "StoredKinds or ForgetRule lacks the kind of these keys. See docs/architecture.md:\n" +
+            "StoredKinds or ForgetRule lacks the kind of these keys. See docs/internals/architecture.md:\n" +
                 string.Join('\n', unknown.Take(10)));
         return kinds;
     }
