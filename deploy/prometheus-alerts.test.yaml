@@ -237,8 +237,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: caspaxos, team: "1"}
             exp_annotations:
-              summary: Shard 1 stops if one more of its nodes fails. Stop none of them. Run caspaxos status.
-              runbook: docs/operations.md#when-a-node-is-lost
+              summary: Shard 1 stops if one more of its replicas fails. Stop none of them. Run caspaxos status.
+              runbook: docs/runbooks/diagnostics.md#a-replica-does-not-answer
       - {alertname: CasPaxosTeamWithoutQuorum, eval_time: 7m}
       - alertname: CasPaxosTeamWithoutQuorum
         eval_time: 10m

@@ -25,22 +25,32 @@ groups:
         annotations:
           summary: "Replica {{ $labels.slot }} does not answer. Run caspaxos status."
           runbook: docs/runbooks/diagnostics.md#a-replica-does-not-answer
+      # A database may still answer on its open connections, although it cannot write or refuses new ones.
+      - alert: CasPaxosDatabaseNeedsAttention
+        expr: max by (job, host, slot) (caspaxos_database_attention) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The database of replica {{ $labels.slot }} needs attention. Restart no server. Run caspaxos status."
+          runbook: docs/runbooks/diagnostics.md#a-database-needs-attention
+      # A cluster that has not grown, and every cluster on databases, is shard 0.
       # With many shards, two dead nodes are far from half of the silos, and may fail under 1 % of the operations. The
       # rules take the best view of all silos, because one that is cut off finds every shard down.
       - alert: CasPaxosTeamWithoutQuorum
-        expr: max by (job, team) (caspaxos_team_margin) < 0 and max by (job, team) (caspaxos_team_partitions + caspaxos_team_taking) > 0
+        expr: max by (job, host, team) (caspaxos_team_margin) < 0 and max by (job, host, team) (caspaxos_team_partitions + caspaxos_team_taking) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "Shard {{ $labels.team }} has no quorum, so its registers cannot be used. Run caspaxos status with --direct."
           runbook: docs/runbooks/team-down.md
+      # One or two replicas have no margin even while they are well.
       - alert: CasPaxosTeamAtRisk
-        expr: max by (job, team) (caspaxos_team_margin) == 0
+        expr: max by (job, host, team) (caspaxos_team_margin) == 0 unless min by (job, host, team) (caspaxos_team_missing) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Shard {{ $labels.team }} stops if one more of its nodes fails. Stop none of them. Run caspaxos status."
-          runbook: docs/operations.md#when-a-node-is-lost
+          summary: "Shard {{ $labels.team }} stops if one more of its replicas fails. Stop none of them. Run caspaxos status."
+          runbook: docs/runbooks/diagnostics.md#a-replica-does-not-answer
       # While shard 0 has no quorum, a silo may not know the progress at all. That counts as none.
       - alert: CasPaxosHandOverStalled
         expr: max by (job, team) (caspaxos_team_taking) > 0 unless on (job) changes(caspaxos_hand_over_copied[5m]) > 0

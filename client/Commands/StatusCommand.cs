@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Health;
+using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Client;
 
@@ -40,10 +41,33 @@ internal static partial class StatusCommand
 
     private static async Task<int> RunAsync(CommandContext context)
     {
-        await using var service = await context.ConnectAsync();
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(context.Token);
-        deadline.CancelAfter(context.Settings.Timeout);
-        var status = await service.StatusAsync(deadline.Token).WaitAsync(deadline.Token);
+        try
+        {
+            await using var service = await context.ConnectAsync();
+            using var deadline = CancellationTokenSource.CreateLinkedTokenSource(context.Token);
+            deadline.CancelAfter(context.Settings.Timeout);
+            var status = await service.StatusAsync(deadline.Token).WaitAsync(deadline.Token);
+            return Report(context, status, service.Warnings);
+        }
+        catch (CommandFailedException failure) when (failure.InnerException is ClusterException { TooFew: { } found })
+        {
+            return Report(context, await DescribeAsync(found), connectionWarnings: []);
+        }
+        catch (CommandFailedException failure) when (failure.ReachesNone && !context.Printer.Json)
+        {
+            throw new CommandFailedException(failure.ExitCode, StatusScreen.WithoutAnswer(failure.Message));
+        }
+    }
+
+    /// <summary>A cluster without a quorum cannot be opened, so this is what the attempt has found.</summary>
+    private static Task<ServiceStatus> DescribeAsync(FoundMembers found) => SlotLooks.AskAsync(
+        found.Configuration,
+        slot => Task.FromResult(SlotStatusInfo.Of(slot, new SlotStatus(
+            found.Facts[slot].FindProblem(found.Configuration.ClusterId, found.Configuration.Incarnations[slot]),
+            found.Facts[slot].Identity?.Configuration?.Epoch))));
+
+    private static int Report(CommandContext context, ServiceStatus status, IReadOnlyList<string> connectionWarnings)
+    {
         status = status with { Silos = [.. status.Silos.Select(static silo => silo.WithErrors(Redaction.Apply))] };
         var stopped = (status.Teams ?? [])
             .Where(team => team.Partitions + team.Taking > 0 && !team.HasQuorum(status.Serving)).ToList();
@@ -57,7 +81,7 @@ internal static partial class StatusCommand
                 .Select(slot => NodeTable.FindWarning(slot, now))
                 .Append(ClockHealth.FindWarning(status.Silos)).OfType<string>(),
             .. JobTable.FindWarnings(status.Silos),
-            .. service.Warnings,
+            .. connectionWarnings,
         ];
         if (context.Printer.Json)
         {
@@ -69,6 +93,10 @@ internal static partial class StatusCommand
             if (Console.IsOutputRedirected || context.Get(Details))
             {
                 Print(context.Printer, status, warnings, lacksQuorum);
+                if (lacksQuorum)
+                {
+                    context.Printer.Note(string.Join('\n', StatusScreen.AdviseWithoutQuorum(status)));
+                }
             }
             else
             {
@@ -225,6 +253,13 @@ internal static partial class StatusCommand
     {
         json.WriteString("command", "status");
         json.WriteNumber("exitCode", exitCode);
+        if (exitCode == ExitCodes.Unavailable)
+        {
+            // Every other command that finds no quorum has these two.
+            json.WriteString("outcome", CommandRunner.OutcomeName(exitCode));
+            json.WriteString("reason", string.Join(' ', DescribeProblems(status.Slots).Prepend("No quorum.")));
+        }
+
         json.WriteBoolean("quorum", status.HasQuorum);
         json.WriteBoolean("mayStop", status.MayStop);
         json.WriteString("stopObstacle", status.StopObstacle);

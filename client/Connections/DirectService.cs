@@ -159,11 +159,14 @@ internal sealed class DirectService : IRegisterService
             + await GatewayProbe.CountAsync(nodes, ConnectPatience.Stragglers, cancellationToken);
         var kind = nodes.Count == 0 ? "database" : nodes.Count == settings.Slots.Count ? "node" : "replica";
         return reached == 0
-            ? new CommandFailedException(ExitCodes.Failed, $"Cannot connect to any {kind}. {failure.Message}")
+            ? new CommandFailedException(ExitCodes.Failed, $"Cannot connect to any {kind}. {failure.Message}", failure)
+            {
+                ReachesNone = true,
+            }
             : reached <= settings.Slots.Count / 2 || failure.LacksVotes
             ? new CommandFailedException(
-                ExitCodes.Unavailable, $"Unavailable, nothing was changed. Try again later. {failure.Message}")
-            : new CommandFailedException(ExitCodes.Failed, failure.Message);
+                ExitCodes.Unavailable, $"Unavailable, nothing was changed. Try again later. {failure.Message}", failure)
+            : new CommandFailedException(ExitCodes.Failed, failure.Message, failure);
     }
 
     private static async Task<int> CountReachableAsync(

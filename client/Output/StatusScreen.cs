@@ -1,11 +1,17 @@
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Health;
+using CasPaxos.Registers.Databases;
 
 namespace CasPaxos.Client;
 
 /// <summary>The status for a person: first what is well, what is not, and what to do. Scripts get other text.</summary>
 internal static class StatusScreen
 {
+    private const string Runbook = "docs/runbooks/team-down.md has all steps, also for data that is lost.";
+
+    private const string StartThem =
+        "start the replicas that are down, with their own data. Do not initialise or restore them.";
+
     /// <param name="status">The cluster.</param>
     /// <param name="warnings">What needs attention, besides the replicas that do not serve.</param>
     /// <param name="lacksQuorum">True if some registers cannot be used.</param>
@@ -25,7 +31,7 @@ internal static class StatusScreen
             $"{verdict}: {serving} of {all} replicas serve.{(lacksQuorum ? "" : " Reads and writes work.")}",
             StopRule.Describe(status.StopObstacle, hasNodes ? "node" : "replica"),
             .. Paragraph([.. down.Select(StatusCommand.DescribeProblem), .. others]),
-            .. Paragraph(Advise(down, lacksQuorum)),
+            .. Paragraph(lacksQuorum ? AdviseWithoutQuorum(status) : Advise(down)),
             .. TeamTable.Lines(status.Teams, status.Slots),
             .. Paragraph([.. ReplicaTable(status, hasNodes).Lines()]),
             .. Paragraph(status.Silos.Count == 0 ? [] : [.. StatusCommand.SiloTable(status.Silos).Lines()]),
@@ -35,16 +41,29 @@ internal static class StatusScreen
         ];
     }
 
+    /// <summary>The members are unknown then, and the addresses may be the mistake.</summary>
+    public static string WithoutAnswer(string causes) =>
+        $"NO QUORUM: no replica answers. {causes}\nWhat to do: check the addresses, and {StartThem}\n{Runbook}";
+
+    public static string[] AdviseWithoutQuorum(ServiceStatus status) =>
+        status.Slots.FirstOrDefault(NeedsRefill) is { Slot: var slot }
+            ?
+            [
+                "What to do: remove the causes above. If a standby was promoted, check whether it can be trusted:",
+                $"caspaxos cluster confirm-promotion --slot {slot}",
+                Runbook,
+            ]
+            : [$"What to do: remove the causes above, and {StartThem}", Runbook];
+
+    /// <summary>The status of a silo carries only the text.</summary>
+    private static bool NeedsRefill(SlotStatusInfo slot) =>
+        slot.Problem?.Contains(DatabaseFailures.HowToRefill, StringComparison.Ordinal) == true;
+
     private static string[] Paragraph(string[] lines) => lines is [] ? [] : ["", .. lines];
 
-    private static string[] Advise(List<SlotStatusInfo> down, bool lacksQuorum) => down switch
+    private static string[] Advise(List<SlotStatusInfo> down) => down switch
     {
         [] => [],
-        _ when lacksQuorum =>
-        [
-            "What to do: start the replicas that are down, with their own data. Do not initialise or restore them.",
-            "If their data is lost, follow docs/recovery.md.",
-        ],
         [var first, ..] =>
         [
             "What to do: remove the cause, or start the replica again with its own data. Stop no other one meanwhile.",

@@ -61,6 +61,10 @@ public sealed record TeamStatusInfo(
             configuration.Teams,
             static (team, view) => Of(team, view.All.ToList(), view.ReadQuorum) with { Weights = view.ListWeights() })];
 
+    /// <summary>The only team of a cluster that has never grown.</summary>
+    internal static TeamStatusInfo OfWhole(Configuration configuration) =>
+        new(0, configuration.All.ToList(), configuration.ReadQuorum, ClusterTeam.PartitionCount);
+
     internal static TeamStatusInfo Of(ClusterTeam team, IReadOnlyList<int> slots, int quorum) =>
         new(team.Number, slots, quorum, team.Partitions)
         {

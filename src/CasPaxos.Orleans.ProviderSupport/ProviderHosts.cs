@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using CasPaxos.Orleans.Clocks;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Guarding;
+using CasPaxos.Orleans.Health;
 using CasPaxos.Registers;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -30,6 +31,7 @@ internal sealed class ProviderHosts(IServiceProvider services, ILogger<RegisterH
         FilterBypass.AddTo(services);
         ClockWatch.AddTo(services);
         RollCallJob.AddTo(services);
+        TeamWatch.AddTo(services);
         SiloLiveness.AddTo(services);
         EarlyCalls.AddTo(services);
         TransactionGuard.AddTo(services, expectsStorage: false);

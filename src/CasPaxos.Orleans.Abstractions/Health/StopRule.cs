@@ -19,8 +19,8 @@ internal static class StopRule
             return teams.Select(FindInTeam).OfType<string>().FirstOrDefault();
         }
 
-        var well = SlotSet.Of(
-            all.Where(static slot => slot.Reachable && slot.Store?.Warning is null).Select(static slot => slot.Slot));
+        var well = SlotSet.Of(all.Where(static slot => slot.Reachable && (slot.Warning ?? slot.Store?.Warning) is null)
+            .Select(static slot => slot.Slot));
         var count = $"{well.Count} of {all.Count} replicas serve without a warning";
         return isChanging ? "A change of the members is under way."
             : quorums.MarginOf(well) > 0 ? null

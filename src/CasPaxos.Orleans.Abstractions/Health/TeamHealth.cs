@@ -37,10 +37,15 @@ public sealed record TeamHealth(TeamStatusInfo Team, int Serving, int Margin, IR
     /// </param>
     /// <returns>Null unless there are several teams.</returns>
     internal static TeamHealth[]? Of(
-        IReadOnlyList<TeamStatusInfo>? teams, IEnumerable<SlotHealth> slots, Configuration? configuration = null)
+        IReadOnlyList<TeamStatusInfo>? teams, IEnumerable<SlotHealth> slots, Configuration? configuration = null) =>
+        teams is { Count: > 1 } ? OfEach(teams, slots, configuration) : null;
+
+    /// <summary>Does the same for any number of teams.</summary>
+    internal static TeamHealth[] OfEach(
+        IReadOnlyList<TeamStatusInfo> teams, IEnumerable<SlotHealth> slots, Configuration? configuration)
     {
         var all = slots.ToLookup(static slot => slot.Slot);
-        return teams is { Count: > 1 } ? [.. teams.Select(Judge)] : null;
+        return [.. teams.Select(Judge)];
 
         TeamHealth Judge(TeamStatusInfo team)
         {

@@ -95,6 +95,9 @@ internal abstract class HostedRegisters : IRegisterClient, IHasParts, IHasEnviro
 
     public Exception ToException(RegisterKey key, Outcome outcome) => GrainOutcomes.ToException(key, outcome);
 
+    /// <summary>Asks the slots for their status, and updates <see cref="RegisterHost.LatestLook"/>.</summary>
+    public abstract Task LookAsync(CancellationToken cancellationToken);
+
     /// <summary>Returns the way to a slot for a stripe of the registers.</summary>
     protected abstract IAcceptor Reach(Configuration configuration, int slot, int stripe, OpenedSlot store);
 
@@ -146,12 +149,20 @@ internal class DirectRegisters : HostedRegisters, IHealthSource
 
     public string Name { get; }
 
-    public async Task<RegisterHealth> AskAsync(CancellationToken cancellationToken) =>
-        Host.IsOpen && Host.View is var (configuration, slots)
-            ? ServiceHealth.Of(
-                await SlotLooks.AskAsync(configuration, slots, HealthLooks.SlotPatience, cancellationToken),
-                configuration)
-            : new RegisterHealth(HasQuorum: false, [], Host.Problem);
+    public async Task<RegisterHealth> AskAsync(CancellationToken cancellationToken)
+    {
+        if (!Host.IsOpen)
+        {
+            return new RegisterHealth(HasQuorum: false, [], Host.Problem);
+        }
+
+        var (configuration, slots) = Host.View;
+        var status = await SlotLooks.AskAsync(configuration, slots, HealthLooks.SlotPatience, cancellationToken);
+        Host.LatestLook = new(configuration, status);
+        return ServiceHealth.Of(status, configuration);
+    }
+
+    public override Task LookAsync(CancellationToken cancellationToken) => AskAsync(cancellationToken);
 
     protected override IAcceptor Reach(Configuration configuration, int slot, int stripe, OpenedSlot store) =>
         store.Acceptor;

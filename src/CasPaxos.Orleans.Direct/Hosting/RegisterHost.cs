@@ -70,6 +70,9 @@ internal sealed partial class RegisterHost : ILifecycleParticipant<ISiloLifecycl
     public SlotView View =>
         _view ?? throw new InvalidOperationException("The replicas are opened when the silo starts.");
 
+    /// <summary>The last status of the slots, whoever has asked for it; null before the first one.</summary>
+    public ReplicaLook? LatestLook { get; set; }
+
     /// <summary>Cancelled when the host is disposed.</summary>
     public CancellationToken Closed => _closed.Token;
 

@@ -17,7 +17,7 @@ internal sealed class SiloHealth(IServiceProvider services) : IHealthSource
     {
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IHealthSource, SiloHealth>());
         services.AddHostedService<ProcessWatch>();
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, TeamWatch>();
+        TeamWatch.AddTo(services);
         services.TryAddSingleton<IPeerClocks, PeerClocks>();
         services.TryAddSingleton<ClusterJobs>();
         ClockWatch.AddTo(services);

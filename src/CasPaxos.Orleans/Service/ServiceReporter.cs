@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using CasPaxos.Orleans.Acceptors;
 using CasPaxos.Orleans.Clocks;
 using CasPaxos.Orleans.Health;
@@ -7,14 +6,6 @@ using CasPaxos.Registers.Maintenance;
 using Microsoft.Extensions.Options;
 
 namespace CasPaxos.Orleans.Service;
-
-/// <summary>How a silo has found the teams of an epoch. They are null unless there are several.</summary>
-internal sealed record TeamLook(long Epoch, IReadOnlyList<TeamHealth>? Teams)
-{
-    private readonly long _taken = Stopwatch.GetTimestamp();
-
-    public TimeSpan Age => Stopwatch.GetElapsedTime(_taken);
-}
 
 /// <summary>Reports the silos, slots and acceptors, as this silo sees them.</summary>
 internal sealed class ServiceReporter(
@@ -29,9 +20,6 @@ internal sealed class ServiceReporter(
 {
     private readonly Lock _gate = new();
     private Task<ClusterSurvey>? _survey;
-
-    /// <summary>The teams of the last status, whoever has asked for it; null before the first one.</summary>
-    public TeamLook? Latest { get; private set; }
 
     /// <summary>Takes a survey. Concurrent callers share it, because it may read all registers.</summary>
     /// <exception cref="Registers.RegisterException">Too few slots answer.</exception>
@@ -66,7 +54,7 @@ internal sealed class ServiceReporter(
         var configuration = registers.Configuration;
         var status = await SlotLooks.AskAsync(
             configuration, slot => SlotAsync(configuration, slot, patience, cancellationToken));
-        Latest = new(status.Epoch, TeamHealth.Of(status.Teams, status.Slots.Select(SlotHealth.Of), configuration));
+        registers.Host.LatestLook = new(configuration, status);
         return status with
         {
             SilosKnowWeights = true,

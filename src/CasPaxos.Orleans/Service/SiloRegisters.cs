@@ -3,6 +3,7 @@ using CasPaxos.Coordination.Watches;
 using CasPaxos.Orleans.Acceptors;
 using CasPaxos.Orleans.Coordinating;
 using CasPaxos.Orleans.Direct;
+using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Placement;
 using CasPaxos.Orleans.Wire;
 using CasPaxos.Registers;
@@ -28,6 +29,9 @@ internal sealed class SiloRegisters(
     public Configuration Configuration => Client.Configuration;
 
     public WatchSource CreateSource(ProcessContext process) => new SiloWatchSource(process, this, Host);
+
+    public override Task LookAsync(CancellationToken cancellationToken) =>
+        Host.Services.GetRequiredService<ServiceReporter>().StatusAsync(HealthLooks.SlotPatience, cancellationToken);
 
     /// <summary>Returns the acceptor grain of a slot for a stripe of the registers.</summary>
     public AcceptorGrainProxy FindAcceptor(Configuration configuration, int slot, int stripe) => new(

@@ -224,6 +224,7 @@ internal static class ClusterDecisions
                 $"{configuration.ClusterId} can be used; {half.PrepareQuorum} are needed. {Reasons(members.Values)}",
                 mayPass: home.IsPrepareQuorum(home.All.Except(unfit)))
             {
+                TooFew = new(configuration, members),
                 LacksVotes = home.IsWeighted && home.IsPrepareQuorum(
                     usable.Union(SlotSet.Of(members.Where(one => IsAbsent(one.Value)).Select(one => one.Key)))),
             };

@@ -89,4 +89,10 @@ internal sealed class ClusterException(string message, bool mayPass = false, Exc
 
     /// <summary>True if slots with weights are down, so that even most of the slots may be no quorum.</summary>
     public bool LacksVotes { get; init; }
+
+    /// <summary>What was found, if the members are known and too few of them can be used; otherwise null.</summary>
+    public FoundMembers? TooFew { get; init; }
 }
+
+/// <summary>The newest configuration, and the facts about the stores of its members, by slot.</summary>
+internal sealed record FoundMembers(Configuration Configuration, IReadOnlyDictionary<int, SlotFacts> Facts);

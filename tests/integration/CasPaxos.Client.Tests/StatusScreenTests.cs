@@ -30,8 +30,8 @@ public sealed class StatusScreenTests
 
         Assert.StartsWith("NO QUORUM: 1 of 3 replicas serve.\n", text);
         Assert.Contains("Replica 1 does not serve: db1: gone.\nReplica 2 does not serve: gone too.", text);
-        Assert.Contains("docs/recovery.md", text);
-        Assert.DoesNotContain("cluster replace", text);
+        Assert.Contains("docs/runbooks/team-down.md", text);
+        Assert.DoesNotMatch("cluster replace|confirm-promotion", text);
     }
 
     [Fact]

@@ -79,7 +79,7 @@ public sealed class TeamTests : IAsyncLifetime
         await _cluster.ChangeMembersAsync("drain --team 1");
         await Expect(admin.Page.GetByRole(Microsoft.Playwright.AriaRole.Region, new() { Name = "Shards" }))
             .ToHaveCountAsync(0);
-        await UntilAsync(1, "metrics", HttpStatusCode.OK, @"(?s)^(?!.*\ncaspaxos_team_)");
+        await UntilAsync(1, "metrics", HttpStatusCode.OK, @"(?s)^(?!.*\ncaspaxos_team_\S*team=""1"")");
     }
 
     [Theory]
@@ -147,7 +147,6 @@ public sealed class TeamTests : IAsyncLifetime
             await admin.Main.InnerTextAsync(),
             await UntilTopAsync(0, exitCode: 0),
             await UntilAsync(0, "health/ready", HttpStatusCode.OK, "Healthy"),
-            await UntilAsync(0, "metrics", HttpStatusCode.OK, "caspaxos_rounds_total"),
         ];
         Assert.All(texts, static text => Assert.DoesNotMatch(@"(?i)team|a rebalancing|\bpartition", text));
     }

@@ -37,7 +37,7 @@ public sealed class TelemetryTests(ConsoleCluster cluster)
         Assert.Equal([], Find(scraped, @"(?m)^(caspaxos_\w+)").Except(known));
         Assert.Equal([], Find(queries + page, @"(caspaxos_\w+)").Except(known));
         Assert.Equal([], Find(queries, @"(\w+)=~?""|by \((?:(?<1>\w+)(?:, )?)+\)")
-            .Except(["job", "instance", "team", .. StuckToolTests.Labels, .. Find(scraped, @"(\w+)=""")]));
+            .Except(["job", "instance", "team", "host", .. StuckToolTests.Labels, .. Find(scraped, @"(\w+)=""")]));
     }
 
     [Fact]

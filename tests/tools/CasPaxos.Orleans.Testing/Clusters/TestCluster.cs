@@ -108,7 +108,11 @@ public sealed class TestCluster : IAsyncDisposable
     {
         var silos = Array.ConvertAll(numbers, number => Build(number));
         var others = Spec.Store.HasPrimary ? [] : Array.ConvertAll(silos[1..], static silo => silo.StartAsync());
-        await Eventually.HoldsAsync(() => TryInitializeAsync(silos[0]));
+        await Eventually.HoldsAsync(async () =>
+        {
+            await Task.WhenAll(others.Where(static start => start.IsFaulted)); // The init would wait for it in vain.
+            return await TryInitializeAsync(silos[0]);
+        });
         await Task.WhenAll([silos[0].StartAsync(), .. others]);
         await Task.WhenAll(silos.Select(static silo => silo.StartAsync()));
     }
