@@ -4,7 +4,6 @@ using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Databases;
 using CasPaxos.Registers.Membership;
-using CasPaxos.Registers.Rejoining;
 using CasPaxos.Registers.Slots;
 using static CasPaxos.Client.ChangeOptions;
 using static CasPaxos.Client.CommandLineProgram;
@@ -59,7 +58,7 @@ internal static class RefillCommand
             {
                 // A script that follows each failover with a refill must not fail because the silos were faster.
                 var record = await ClusterCommand.DecideAsync(changes.ReadAsync(context.Token));
-                if (Rejoiner.IsFenceOf(record, slot)
+                if (record.HasFenced(slot, record.Configuration.Epoch)
                     && (await service.StatusOfAsync(record.Configuration, slot, context.Token)).Serves)
                 {
                     context.Printer.Note($"Replica {slot} has rejoined by itself, so nothing was changed.");

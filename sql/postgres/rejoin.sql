@@ -1,4 +1,4 @@
--- Lets silos bring this replica back after its server was promoted or restored (rules R1 to R6). The class Rejoiner in
+-- Lets silos bring this replica back after its server was promoted or restored (rules R1 to R8). The class Rejoiner in
 -- C# makes the decisions. The init runs this script. For a database of release 0.8 or earlier, its owner or an
 -- administrator runs it at any time, and may repeat that.
 --
@@ -9,7 +9,8 @@
 CREATE TABLE IF NOT EXISTS caspaxos.rejoin (
     incarnation uuid   NOT NULL PRIMARY KEY,
     start       text   NOT NULL, -- See rejoin_start.
-    formers     uuid[] NOT NULL  -- The incarnations that the database has had since it last served.
+    formers     uuid[] NOT NULL, -- The incarnations that the database has had since it last served.
+    unvoted     uuid             -- After a second promotion: the incarnation of the rejoin that it has interrupted.
 );
 
 -- Names this run of this server with these tables. It differs on every copy, and after every loss of commits.
@@ -25,11 +26,11 @@ $$;
 
 -- Returns the present start, and the claim if there is one.
 CREATE OR REPLACE FUNCTION caspaxos.rejoin_state(
-    p_incarnation uuid, OUT start text, OUT claim_start text, OUT formers uuid[])
+    p_incarnation uuid, OUT start text, OUT claim_start text, OUT formers uuid[], OUT unvoted uuid)
 LANGUAGE sql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $$
-    SELECT caspaxos.rejoin_start(), r.start, r.formers
+    SELECT caspaxos.rejoin_start(), r.start, r.formers, r.unvoted
       FROM (SELECT) AS one LEFT JOIN caspaxos.rejoin AS r ON r.incarnation = p_incarnation
 $$;
 
@@ -41,9 +42,24 @@ AS $$
     SELECT h.opening, h.mark FROM caspaxos.heard AS h WHERE h.incarnation = p_other
 $$;
 
+-- Returns the accepted record of a register, if the database has this start. Without a row, the ballot is null.
+CREATE OR REPLACE FUNCTION caspaxos.rejoin_read(
+    p_start text, p_key bytea, OUT counter bigint, OUT proposer uuid, OUT value bytea)
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $$
+BEGIN
+    SELECT r.accepted_counter, r.accepted_proposer, r.value INTO counter, proposer, value
+      FROM caspaxos.register AS r WHERE r.key = p_key;
+    IF p_start <> caspaxos.rejoin_start() THEN
+        RAISE EXCEPTION 'caspaxos: this database has changed since it was examined' USING ERRCODE = 'CP001';
+    END IF;
+END
+$$;
+
 -- Gives a database that cannot serve a new incarnation, and records the server that it is on now. Its rows stay.
 CREATE OR REPLACE FUNCTION caspaxos.rejoin_claim(
-    p_held uuid, p_incarnation uuid, p_start text, p_formers uuid[], p_reason text) RETURNS void
+    p_held uuid, p_incarnation uuid, p_start text, p_formers uuid[], p_unvoted uuid, p_reason text) RETURNS void
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $$
@@ -69,7 +85,8 @@ BEGIN
         RAISE EXCEPTION 'caspaxos: this database has changed since it was examined' USING ERRCODE = 'CP001';
     END IF;
     DELETE FROM caspaxos.rejoin;
-    INSERT INTO caspaxos.rejoin (incarnation, start, formers) VALUES (p_incarnation, p_start, p_formers);
+    INSERT INTO caspaxos.rejoin (incarnation, start, formers, unvoted)
+    VALUES (p_incarnation, p_start, p_formers, p_unvoted);
 END
 $$;
 

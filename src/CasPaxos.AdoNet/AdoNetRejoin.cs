@@ -12,6 +12,8 @@ namespace CasPaxos.AdoNet;
 /// </summary>
 internal sealed class AdoNetRejoin(AdoNetSlotStore store) : IRejoinTables
 {
+    private const string Changed = "it has changed since it was examined.";
+
     private readonly OptimisticReplica _replica = new(TimeProvider.System, AdoNetAcceptor.NewGeneration);
 
     public Task<RejoinCandidate?> ExamineAsync(CancellationToken cancellationToken) => store.ReadAsync(
@@ -31,6 +33,13 @@ internal sealed class AdoNetRejoin(AdoNetSlotStore store) : IRejoinTables
         store.ReadAsync<IReadOnlyList<OpeningMark>>(
             async session => await session.Tables.RecallAsync(other), cancellationToken);
 
+    public Task<AcceptorRow?> ReadAsync(string start, RegisterKey key, CancellationToken cancellationToken) =>
+        store.ReadAsync(
+            async session => session.Server.Start != start
+                ? throw new InvalidDataException(Changed)
+                : (await session.Tables.ReadAsync([key])).Rows is [{ Row: var row }] ? row : null,
+            cancellationToken);
+
     public Task ClaimAsync(Guid held, RejoinClaim claim, CancellationToken cancellationToken) => store.WriteAsync(
         session => _replica.ChangeAsync(session.Tables, head =>
             head.State is var state && state.Store.Incarnation == held && session.Server.Start == claim.Start
@@ -44,7 +53,7 @@ internal sealed class AdoNetRejoin(AdoNetSlotStore store) : IRejoinTables
                     PutBack = IRejoinTables.Rejoining,
                     Claim = claim,
                 }
-                : throw new InvalidDataException("it has changed since it was examined.")),
+                : throw new InvalidDataException(Changed)),
         cancellationToken);
 
     public Task<ScanPage> ScanAsync(

@@ -53,9 +53,25 @@ internal sealed class PostgresRejoin(
             },
             cancellationToken);
 
+    public Task<AcceptorRow?> ReadAsync(string start, RegisterKey key, CancellationToken cancellationToken) =>
+        CallAsync(
+            "rejoin_read",
+            [start, key.ToUtf8()],
+            static async reader =>
+            {
+                await reader.ReadAsync(CancellationToken.None);
+                return !reader.IsDBNull(0) && new Ballot(reader.GetInt64(0), new(reader.GetGuid(1))) is var accepted
+                    ? new AcceptorRow(accepted, accepted, reader.GetFieldValue<byte[]>(2))
+                    : null;
+            },
+            cancellationToken);
+
     public Task ClaimAsync(Guid held, RejoinClaim claim, CancellationToken cancellationToken) => ChangeAsync(
         "rejoin_claim",
-        [held, claim.Incarnation, claim.Start, claim.Formers.ToArray(), IRejoinTables.Rejoining],
+        [
+            held, claim.Incarnation, claim.Start, claim.Formers.ToArray(),
+            new NpgsqlParameter<Guid?> { TypedValue = claim.Unvoted }, IRejoinTables.Rejoining,
+        ],
         cancellationToken);
 
     public async Task<ScanPage> ScanAsync(
@@ -140,7 +156,7 @@ internal sealed class PostgresRejoin(
 
         try
         {
-            return await CallAsync(connection, "rejoin_state", [found.Incarnation], ReadAsync, deadline);
+            return await CallAsync(connection, "rejoin_state", [found.Incarnation], ToCandidateAsync, deadline);
         }
         catch (PostgresException failure)
             when (PostgresFailures.IsMissingObject(failure) || PostgresFailures.IsMissingRight(failure))
@@ -148,15 +164,17 @@ internal sealed class PostgresRejoin(
             throw new AcceptorUnavailableException(Needs, mayHaveTakenEffect: false, new ClusterException(Needs));
         }
 
-        async Task<RejoinCandidate> ReadAsync(NpgsqlDataReader reader)
+        async Task<RejoinCandidate> ToCandidateAsync(NpgsqlDataReader reader)
         {
             await reader.ReadAsync(deadline);
             return found with
             {
                 Start = reader.GetString(0),
-                Claim = reader.IsDBNull(1)
-                    ? null
-                    : new(found.Incarnation, reader.GetString(1), reader.GetFieldValue<Guid[]>(2)),
+                Claim = reader.IsDBNull(1) ? null : new(
+                    found.Incarnation,
+                    reader.GetString(1),
+                    reader.GetFieldValue<Guid[]>(2),
+                    reader.GetFieldValue<Guid?>(3)),
             };
         }
     }

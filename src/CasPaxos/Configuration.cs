@@ -179,16 +179,22 @@ public sealed class Configuration
     }
 
     /// <summary>
-    /// Gives a slot the new incarnation of its rejoining store. That store answers nothing yet, so each quorum is also
-    /// one of this epoch, and no joint configuration is needed (rule R3).
+    /// Gives slots the new incarnations of their rejoining stores. Those answer nothing yet, so each quorum is also one
+    /// of this epoch, and no joint configuration is needed (rule R3).
     /// </summary>
     /// <exception cref="InvalidOperationException">A change is under way.</exception>
     /// <exception cref="ArgumentException">There is no such slot.</exception>
-    internal Configuration Reincarnate(int slot, Guid incarnation)
+    internal Configuration Reincarnate(params IEnumerable<(int Slot, Guid Incarnation)> stores)
     {
         CheckStable();
-        CheckHas(slot);
-        return Next(Members.SetItem(slot, Members[slot] with { Incarnation = incarnation }), Halves, Floors);
+        var members = Members;
+        foreach (var (slot, incarnation) in stores)
+        {
+            CheckHas(slot);
+            members = members.SetItem(slot, members[slot] with { Incarnation = incarnation });
+        }
+
+        return Next(members, Halves, Floors);
     }
 
     /// <summary>

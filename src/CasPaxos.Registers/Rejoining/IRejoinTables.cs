@@ -35,6 +35,9 @@ internal interface IRejoinTables : IDisposable
     /// <summary>Returns the marks that the store knows of another replica.</summary>
     Task<IReadOnlyList<OpeningMark>> RecallAsync(Guid other, CancellationToken cancellationToken);
 
+    /// <summary>Returns the row of a register, if the store has this start. Its promise may be missing.</summary>
+    Task<AcceptorRow?> ReadAsync(string start, RegisterKey key, CancellationToken cancellationToken);
+
     /// <summary>Stores a claim, if the store still has an incarnation, has the claim's start, and is spent.</summary>
     Task ClaimAsync(Guid held, RejoinClaim claim, CancellationToken cancellationToken);
 
@@ -58,7 +61,7 @@ internal interface IRejoinTables : IDisposable
         facts.Identity is { Unreadable: null } own && (own.Displaced ?? facts.Opening?.PutBack) is not null
             ? new(own.ClusterId, own.Incarnation, own.Configuration?.Epoch ?? 0, Start: "")
             {
-                IsSpent = true,
+                IsPromoted = own.IsPromoted,
                 ServerProblem = facts.ServerProblem,
             }
             : null;

@@ -66,9 +66,9 @@ internal sealed class RejoinProof(Configuration current, IReadOnlyList<OpenedSlo
         await new RollCall(static _ => { }).AskAsync(registers, question, stop);
     }
 
-    /// <summary>Checks that all other members serve, and that the database does not know them to be old.</summary>
-    public Task CheckOthersAsync(IRejoinTables tables, CancellationToken stop) =>
-        Task.WhenAll(RejoinRules.SourcesOf(current, slot).ToList().Select(other => CheckAsync(other, tables, stop)));
+    /// <summary>Checks that other members serve, and that the database does not know them to be old.</summary>
+    public Task CheckOthersAsync(SlotSet others, IRejoinTables tables, CancellationToken stop) =>
+        Task.WhenAll(others.ToList().Select(other => CheckAsync(other, tables, stop)));
 
     private static bool Holds(SlotFacts facts, Guid incarnation) =>
         facts is { Identity.Displaced: null, Opening.PutBack: null } && facts.Identity.Incarnation == incarnation

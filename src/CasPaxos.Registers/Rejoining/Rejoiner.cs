@@ -9,7 +9,7 @@ using CasPaxos.Rejoining;
 namespace CasPaxos.Registers.Rejoining;
 
 /// <summary>
-/// Brings a replica back whose database was promoted or restored (rules R1 to R6). Several processes may do so at once,
+/// Brings a replica back whose database was promoted or restored (rules R1 to R7). Several processes may do so at once,
 /// and each may stop at any moment. <see cref="RunAsync"/> and <see cref="RepairAsync"/> may run beside each other.
 /// </summary>
 /// <param name="registers">The cluster.</param>
@@ -28,6 +28,9 @@ internal sealed class Rejoiner(
 
     private const string Repaired = "rejoined replicas are up to date";
 
+    /// <summary>Registers in a second. The replica votes meanwhile, so the repair need not hurry.</summary>
+    private const int RepairRate = 5000;
+
     /// <summary>The silos answer one question at a time, so an operator's command needs a gap between ours.</summary>
     private static readonly TimeSpan AskAgainAfter = TimeSpan.FromSeconds(15);
 
@@ -37,8 +40,8 @@ internal sealed class Rejoiner(
     private (ClusterException Reason, long At)? _refusal;
     private long _repairedEpoch;
 
-    /// <summary>The most rows that a store lists at a time.</summary>
-    public int PageSize { get; init; } = 2000;
+    /// <summary>The most rows that a store lists at a time. Users wait behind a page.</summary>
+    public int PageSize { get; init; } = 500;
 
     /// <summary>Gets the slot and the epoch of each fence.</summary>
     public Action<int, long>? OnFenced { get; init; }
@@ -60,20 +63,20 @@ internal sealed class Rejoiner(
     {
         var databases = OpenDatabases();
         var found = await Task.WhenAll(databases.Select(database => ExamineAsync(database.Tables, stop)));
+        List<Spent> spent = [.. from one in databases.Zip(found)
+                                where one.Second.Found is not null
+                                select new Spent(one.First.Slot, one.First.Tables, one.Second.Found!)];
+        if (spent is [var a, var b]
+            && (await TryRegainQuorumAsync(a, b, stop) || await TryRegainQuorumAsync(b, a, stop)))
+        {
+            return;
+        }
+
         foreach (var ((slot, tables), (candidate, problem)) in databases.Zip(found))
         {
-            if ((candidate is null && problem is null) || !await IsAllowedAsync(stop))
+            if ((candidate is not null || problem is not null) && await IsAllowedAsync(registers, stop))
             {
-                continue;
-            }
-
-            try
-            {
-                await RejoinAsync(slot, tables, candidate ?? throw problem!, stop);
-            }
-            catch (Exception failure) when (failure is ClusterException or AcceptorUnavailableException)
-            {
-                throw new ClusterException($"Replica {slot} cannot rejoin yet: {failure.Message}", true, failure);
+                await ExplainAsync(slot, () => RejoinAsync(new(slot, tables, candidate ?? throw problem!), stop));
             }
         }
     }
@@ -98,7 +101,8 @@ internal sealed class Rejoiner(
         {
             await Task.Delay(Interval, Time, stop); // Meanwhile, all silos notice that the replica answers again.
             var report = new VerificationReport();
-            await new Verifier(registers, new Pace(Time), repair: true).RunAsync(report, stop).CountAsync(stop);
+            var verifier = new Verifier(registers, new Pace(Time, RepairRate), repair: true);
+            await verifier.RunAsync(report, stop).CountAsync(stop);
             await Changes.WriteAsync(
                 now => report.Complete && now.Configuration.Epoch == current.Epoch && NeedsRepair(now)
                     ? now.After(now, new(current.Epoch, Time.GetUtcNow(), Name, Repaired))
@@ -109,14 +113,25 @@ internal sealed class Rejoiner(
 
     public void Dispose() => OpenedCluster.Close(_tables.Values);
 
-    /// <summary>True if an epoch, by default the present one, has begun with the fence of a slot.</summary>
-    public static bool IsFenceOf(ConfigurationRecord record, int slot, long? epoch = null) =>
-        record.History.Any(one => one.Epoch == (epoch ?? record.Configuration.Epoch) && one.What == Begun(slot));
+    private static async Task ExplainAsync(int slot, Func<Task> rejoinAsync)
+    {
+        try
+        {
+            await rejoinAsync();
+        }
+        catch (Exception failure) when (failure is ClusterException or AcceptorUnavailableException)
+        {
+            throw new ClusterException($"Replica {slot} cannot rejoin yet: {failure.Message}", true, failure);
+        }
+    }
 
-    private static string Begun(int slot) => $"replica {slot} rejoins, because its database was promoted or restored";
+    private static Task ClaimAsync(Spent database, RejoinClaim claim, CancellationToken stop) =>
+        claim == database.Found.Claim
+            ? Task.CompletedTask
+            : database.Tables.ClaimAsync(database.Found.Incarnation, claim, stop);
 
     private static bool NeedsRepair(ConfigurationRecord record) =>
-        record.History.LastOrDefault(static one => one.By == Name) is { What: not Repaired };
+        record.History.LastOrDefault(static one => one.By == Name) is { Fenced.Count: > 0 };
 
     private static async Task<(RejoinCandidate? Found, ClusterException? Problem)> ExamineAsync(
         IRejoinTables tables, CancellationToken stop)
@@ -152,11 +167,12 @@ internal sealed class Rejoiner(
         return databases;
     }
 
-    private async Task<bool> IsAllowedAsync(CancellationToken stop) =>
-        (await HealingRecord.ReadAsync(registers, stop)).AllowsRejoin(Time.GetUtcNow());
+    private async Task<bool> IsAllowedAsync(RegisterClient quorum, CancellationToken stop) =>
+        (await HealingRecord.ReadAsync(quorum, stop)).AllowsRejoin(Time.GetUtcNow());
 
-    private async Task RejoinAsync(int slot, IRejoinTables tables, RejoinCandidate found, CancellationToken stop)
+    private async Task RejoinAsync(Spent database, CancellationToken stop)
     {
+        var (slot, tables, found) = database;
         var record = await Changes.ReadAsync(stop);
         if (RejoinRules.FindObstacle(record, slot, found) is { } obstacle)
         {
@@ -167,9 +183,9 @@ internal sealed class Rejoiner(
         var claim = RejoinRules.ClaimOf(found, Surroundings.NewGuid());
         if (claim != found.Claim || current.Incarnations[slot] != claim.Incarnation)
         {
-            await ProveAsync(current, slot, tables, found, stop);
-            await (claim == found.Claim ? Task.CompletedTask : tables.ClaimAsync(found.Incarnation, claim, stop));
-            current = await FenceAsync(current, slot, claim, stop);
+            await ProveAsync(registers, current, database, RejoinRules.SourcesOf(current, slot), stop);
+            await ClaimAsync(database, claim, stop);
+            current = await FenceAsync(registers, current, [(slot, claim.Incarnation)], stop);
         }
 
         var reconciler = await ReconcileAsync(current, slot, tables, claim, stop);
@@ -177,8 +193,56 @@ internal sealed class Rejoiner(
         OnRejoined?.Invoke(slot, reconciler.Changed);
     }
 
+    /// <summary>Lets the second database vote, if it was promoted during the rejoin of the first (rule R7).</summary>
+    private async Task<bool> TryRegainQuorumAsync(Spent first, Spent second, CancellationToken stop)
+    {
+        await registers.Configurations.ExchangeAsync(stop); // Without a quorum, the register cannot be read.
+        var current = registers.Configuration;
+        if (SecondPromotion.MayVote(current, second.Slot, second.Found))
+        {
+            await ExplainAsync(second.Slot, () => VoteAsync(second, second.Found.Claim!, current, stop));
+            return true;
+        }
+
+        var promotion = new SecondPromotion(current, first.Slot, first.Found, second.Slot, second.Found);
+        if (promotion.IsSafe)
+        {
+            await ExplainAsync(second.Slot, () => RejoinSecondAsync(promotion, first, second, stop));
+        }
+
+        return promotion.IsSafe;
+    }
+
+    private async Task RejoinSecondAsync(SecondPromotion promotion, Spent first, Spent second, CancellationToken stop)
+    {
+        var current = promotion.Current;
+        var renewed = promotion.ClaimOfFirst(Surroundings.NewGuid());
+        await ClaimAsync(first, renewed, stop);
+
+        var quorum = new StandIn(promotion, second.Tables).Join(registers, open);
+        registers.Configurations.Use((await new MembershipChanges(quorum, new()).ReadAsync(stop)).Configuration);
+        if (registers.Configuration.Epoch != current.Epoch)
+        {
+            return; // An earlier run has written the fence, or the first rejoin has begun again elsewhere.
+        }
+
+        await RequireAllowedAsync(quorum, stop);
+        await ProveAsync(quorum, current, second, promotion.Intact, stop);
+        var claim = promotion.ClaimOfSecond(Surroundings.NewGuid());
+        await ClaimAsync(second, claim, stop);
+        var fence = await FenceAsync(
+            quorum, current, [(first.Slot, renewed.Incarnation), (second.Slot, claim.Incarnation)], stop);
+        await VoteAsync(second, claim, fence, stop);
+    }
+
+    private async Task VoteAsync(Spent second, RejoinClaim claim, Configuration fence, CancellationToken stop)
+    {
+        await second.Tables.FinishAsync(claim, fence, fence.Floors, stop);
+        OnRejoined?.Invoke(second.Slot, 0);
+    }
+
     private async Task ProveAsync(
-        Configuration current, int slot, IRejoinTables tables, RejoinCandidate found, CancellationToken stop)
+        RegisterClient quorum, Configuration current, Spent database, SlotSet others, CancellationToken stop)
     {
         if (FindOlderSilo() is { } silo)
         {
@@ -187,8 +251,9 @@ internal sealed class Rejoiner(
                 "or run 'caspaxos cluster refill'.");
         }
 
+        var (slot, tables, found) = database;
         var proof = new RejoinProof(current, open(current), slot);
-        await proof.CheckOthersAsync(tables, stop);
+        await proof.CheckOthersAsync(others, tables, stop);
         if (_refusal is { } last && Time.GetElapsedTime(last.At) < AskAgainAfter)
         {
             throw new ClusterException(last.Reason.Message);
@@ -196,7 +261,7 @@ internal sealed class Rejoiner(
 
         try
         {
-            await proof.AskSilosAsync(registers, found, find, stop);
+            await proof.AskSilosAsync(quorum, found, find, stop);
         }
         catch (ClusterException reason)
         {
@@ -212,23 +277,30 @@ internal sealed class Rejoiner(
                 "its database is still changing. Let the load of its dump end, or stop its replication.");
         }
 
-        await proof.CheckOthersAsync(tables, stop);
-        await RequireAllowedAsync(stop);
+        await proof.CheckOthersAsync(others, tables, stop);
+        await RequireAllowedAsync(quorum, stop);
     }
 
-    /// <summary>Gives the slot the claim's incarnation, unless the members have changed (rule R3).</summary>
+    /// <summary>Gives slots the incarnations of their claims, unless the members have changed (rule R3).</summary>
     private async Task<Configuration> FenceAsync(
-        Configuration proved, int slot, RejoinClaim claim, CancellationToken stop)
+        RegisterClient quorum, Configuration proved, List<(int Slot, Guid Incarnation)> claims, CancellationToken stop)
     {
-        var written = await Changes.Commands.RecordAsync(
+        var fence = proved.Reincarnate(claims);
+        var what = claims is [var only]
+            ? $"replica {only.Slot} rejoins, because its database was promoted or restored"
+            : $"replica {claims[1].Slot} rejoins, because it was promoted while replica {claims[0].Slot} was rejoining";
+        var begun = new ConfigurationEvent(fence.Epoch, Time.GetUtcNow(), Name, what)
+        {
+            Fenced = SlotSet.Of(claims.Select(static one => one.Slot)),
+        };
+        await new MembershipChanges(quorum, new()).WriteAsync(
             record => record.Configuration.Epoch == proved.Epoch
-                ? new(record.Configuration.Reincarnate(slot, claim.Incarnation))
+                ? new ConfigurationRecord(fence).After(record, begun)
                 : throw new ClusterException("the members have changed meanwhile."),
-            Name,
-            Begun(slot),
             stop);
-        OnFenced?.Invoke(slot, written.Configuration.Epoch);
-        return written.Configuration;
+        registers.Configurations.Use(fence);
+        OnFenced?.Invoke(claims[^1].Slot, fence.Epoch);
+        return fence;
     }
 
     private async Task<Reconciler> ReconcileAsync(
@@ -248,16 +320,18 @@ internal sealed class Rejoiner(
             }
 
             // Every call of a user needs the other replicas now, so they list for at most half of the time.
-            await Task.Delay(Time.GetElapsedTime(began), Time, stop);
-            await RequireAllowedAsync(stop);
+            var rest = Task.Delay(Time.GetElapsedTime(began), Time, stop);
+            await Task.WhenAll(rest, RequireAllowedAsync(registers, stop));
         }
     }
 
-    private async Task RequireAllowedAsync(CancellationToken stop)
+    private async Task RequireAllowedAsync(RegisterClient quorum, CancellationToken stop)
     {
-        if (!await IsAllowedAsync(stop))
+        if (!await IsAllowedAsync(quorum, stop))
         {
             throw new ClusterException("self-healing was turned off or paused.");
         }
     }
+
+    private sealed record Spent(int Slot, IRejoinTables Tables, RejoinCandidate Found);
 }

@@ -97,7 +97,7 @@ internal static class ConfigurationCodec
                 change.Total,
                 change.RegistersPerSecond))
         {
-            History = record.History.IsEmpty ? null : [.. record.History],
+            History = record.History.IsEmpty ? null : [.. record.History.Select(ToDocument)],
             Map = configuration.Map is { } map ? MapDocument.Of(map) : null,
         };
     }
@@ -108,6 +108,12 @@ internal static class ConfigurationCodec
 
     internal static ImmutableArray<Half> ToHalves(HalfDocument[] halves) =>
         [.. halves.Select(static half => Half.Of(ToSet(half.Slots), half.Weights, half.Prepare, half.Accept))];
+
+    private static EventDocument ToDocument(ConfigurationEvent one) =>
+        new(one.Epoch, one.At, one.By, one.What, one.Reason, one.Fenced.Count == 0 ? null : [.. one.Fenced]);
+
+    private static ConfigurationEvent ToEvent(EventDocument one) =>
+        new(one.Epoch, one.At, one.By, one.What, one.Reason) { Fenced = ToSet(one.Fenced ?? []) };
 
     private static FloorsDocument ToDocument(Floors floors) =>
         new(floors.Ballot.Counter, floors.Ballot.Proposer.Value, floors.Version);
@@ -130,7 +136,10 @@ internal static class ConfigurationCodec
             Total = change.Total,
             RegistersPerSecond = change.Rate,
         };
-        return new ConfigurationRecord(configuration, progress) { History = [.. document.History ?? []] };
+        return new ConfigurationRecord(configuration, progress)
+        {
+            History = [.. (document.History ?? []).Select(ToEvent)],
+        };
     }
 
     private static Floors ToFloors(FloorsDocument floors) =>
@@ -153,12 +162,15 @@ internal static class ConfigurationCodec
         FloorsDocument Floors,
         ChangeDocument? Change = null)
     {
-        public ConfigurationEvent[]? History { get; init; }
+        public EventDocument[]? History { get; init; }
 
         public MapDocument? Map { get; init; }
     }
 
     internal readonly record struct HalfDocument(int[] Slots, int Prepare, int Accept, int[]? Weights = null);
+
+    internal sealed record EventDocument(
+        long Epoch, DateTimeOffset At, string By, string What, string? Reason = null, int[]? Fenced = null);
 
     internal sealed record FloorsDocument(long Counter, Guid Proposer, long Version);
 

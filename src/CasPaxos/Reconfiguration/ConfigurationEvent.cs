@@ -6,4 +6,8 @@ namespace CasPaxos.Reconfiguration;
 /// <param name="By">Who has asked for it.</param>
 /// <param name="What">Human-readable: what has happened.</param>
 /// <param name="Reason">The reason that the operator gave; null for none.</param>
-public sealed record ConfigurationEvent(long Epoch, DateTimeOffset At, string By, string What, string? Reason = null);
+public sealed record ConfigurationEvent(long Epoch, DateTimeOffset At, string By, string What, string? Reason = null)
+{
+    /// <summary>The slots that have got the incarnation of a rejoining store with this event (rule R3).</summary>
+    internal SlotSet Fenced { get; init; }
+}

@@ -26,6 +26,9 @@ internal sealed record ConfigurationRecord(Configuration Configuration, ChangePr
         return this with { History = [.. before.History.TakeLast(HistoryMax - 1), happened] };
     }
 
+    /// <summary>True if an epoch has begun with the fence of a slot's rejoin.</summary>
+    public bool HasFenced(int slot, long epoch) => History.Any(one => one.Epoch == epoch && one.Fenced.Contains(slot));
+
     /// <summary>Begins a change.</summary>
     /// <param name="change">Its id, and who has begun it.</param>
     /// <param name="added">See <see cref="Configuration.BeginChange"/>, as for the other parameters.</param>

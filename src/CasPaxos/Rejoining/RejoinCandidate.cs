@@ -1,6 +1,6 @@
 namespace CasPaxos.Rejoining;
 
-/// <summary>The database that a new connection finds at the address of a replica.</summary>
+/// <summary>A database that cannot serve as it is, as a new connection finds it at a replica's address.</summary>
 /// <param name="ClusterId">The cluster in its identity.</param>
 /// <param name="Incarnation">The incarnation in its identity.</param>
 /// <param name="Epoch">The newest epoch that it has adopted; 0 for none.</param>
@@ -9,14 +9,17 @@ namespace CasPaxos.Rejoining;
 /// </param>
 internal sealed record RejoinCandidate(Guid ClusterId, Guid Incarnation, long Epoch, string Start)
 {
-    /// <summary>True if it cannot serve as it is, because it is on another server, is old, or has a claim.</summary>
-    public bool IsSpent { get; init; }
+    /// <summary>True if its server is a promoted standby of the one on which it has served.</summary>
+    public bool IsPromoted { get; init; }
 
     /// <summary>Why its server must not be written to, such as a read-only standby; null if it may.</summary>
     public string? ServerProblem { get; init; }
 
     /// <summary>Its claim; null for none.</summary>
     public RejoinClaim? Claim { get; init; }
+
+    /// <summary>Its claim if that is of the present start; otherwise null.</summary>
+    public RejoinClaim? ValidClaim => Claim?.Start == Start ? Claim : null;
 
     /// <summary>Changes while a dump is still being loaded, or another server's commits still arrive.</summary>
     public string Revision { get; init; } = "";

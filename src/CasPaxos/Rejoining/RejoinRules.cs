@@ -17,12 +17,7 @@ internal static class RejoinRules
             return $"its database belongs to cluster {found.ClusterId}. Put the database of this replica back.";
         }
 
-        if (!found.IsSpent)
-        {
-            return "it was neither promoted nor restored.";
-        }
-
-        if (current.IsJoint || current.Map is not null || !current.All.Contains(slot))
+        if (!IsStable(current, slot))
         {
             return "the members are being changed. Finish or abort that change.";
         }
@@ -40,20 +35,21 @@ internal static class RejoinRules
                 "were restored to an earlier state. Salvage the data.";
         }
 
-        var others = SourcesOf(current, slot);
-        return current.IsReadQuorum(others) && current.Halves[0].IsScanQuorum(others)
+        return IsPossible(current, slot)
             ? found.ServerProblem
             : "a quorum is possible without any of the other replicas, or they are no quorum. So they may lack " +
                 "writes. See docs/runbooks/database-maintenance.md.";
     }
 
+    /// <summary>True if a configuration lets a slot rejoin while all others serve.</summary>
+    public static bool IsPossible(Configuration current, int slot) => IsStable(current, slot)
+        && current.IsReadQuorum(SourcesOf(current, slot)) && current.Halves[0].IsScanQuorum(SourcesOf(current, slot));
+
     /// <summary>Returns the claim under which a database rejoins: its own if that still holds, or a new one.</summary>
     /// <param name="found">The database.</param>
     /// <param name="fresh">Random and new.</param>
     public static RejoinClaim ClaimOf(RejoinCandidate found, Guid fresh) =>
-        found.Claim is { } claim && claim.Start == found.Start
-            ? claim
-            : new(fresh, found.Start, [.. found.Claim?.Formers ?? [], found.Incarnation]);
+        found.ValidClaim ?? new(fresh, found.Start, [.. found.Claim?.Formers ?? [], found.Incarnation]);
 
     /// <summary>Returns the slots that must all list their rows.</summary>
     /// <remarks>
@@ -61,4 +57,7 @@ internal static class RejoinRules
     /// former server had promised. It would replace a lower one that the copy has given a quorum.
     /// </remarks>
     public static SlotSet SourcesOf(Configuration current, int slot) => current.All.Except(default(SlotSet).With(slot));
+
+    private static bool IsStable(Configuration current, int slot) =>
+        !current.IsJoint && current.Map is null && current.All.Contains(slot);
 }

@@ -12,15 +12,14 @@ public sealed class RejoinTests
     private static readonly ConfigurationRecord Three = new(Cluster(3, epoch: 4));
 
     private static readonly RejoinCandidate Standby =
-        new(Three.Configuration.ClusterId, Three.Configuration.Incarnations[1], Epoch: 3, "start") { IsSpent = true };
+        new(Three.Configuration.ClusterId, Three.Configuration.Incarnations[1], Epoch: 3, "start");
 
     [Fact]
-    public void Only_a_spent_and_writable_database_of_this_very_replica_rejoins()
+    public void Only_a_writable_database_of_this_very_replica_rejoins()
     {
         Assert.Null(RejoinRules.FindObstacle(Three, 1, Standby));
 
         AssertObstacle("belongs to cluster", Three, Standby with { ClusterId = Id(5) });
-        AssertObstacle("neither promoted nor restored", Three, Standby with { IsSpent = false });
         AssertObstacle("is incarnation", Three, Standby with { Incarnation = Three.Configuration.Incarnations[2] });
         AssertObstacle("knows epoch 5", Three, Standby with { Epoch = 5 });
         AssertObstacle("read-only", Three, Standby with { ServerProblem = "It is read-only." });
@@ -47,8 +46,8 @@ public sealed class RejoinTests
         Assert.Same(first, RejoinRules.ClaimOf(claimed, Id(2)));
         Assert.Equal((Id(2), "restart"), (second.Incarnation, second.Start));
         Assert.Null(RejoinRules.FindObstacle(Three, 1, again));
-        Assert.Null(RejoinRules.FindObstacle(new(Three.Configuration.Reincarnate(1, Id(1))), 1, again));
-        AssertObstacle("is incarnation", new(Three.Configuration.Reincarnate(1, Id(9))), again);
+        Assert.Null(RejoinRules.FindObstacle(new(Three.Configuration.Reincarnate((1, Id(1)))), 1, again));
+        AssertObstacle("is incarnation", new(Three.Configuration.Reincarnate((1, Id(9)))), again);
     }
 
     [Fact]
@@ -56,11 +55,22 @@ public sealed class RejoinTests
     {
         var before = Three.Configuration;
 
-        var fence = before.Reincarnate(1, Id(1));
+        var fence = before.Reincarnate((1, Id(1)));
 
         Assert.Equal([before.Incarnations[0], Id(1), before.Incarnations[2]], fence.Incarnations.ToList());
         Assert.Equal((5, before.Halves.Single()), (fence.Epoch, fence.Halves.Single()));
         Assert.True(new StoreState(before.Incarnations[1], before).Adopt(fence).Of(row: null).IsRemoved);
+    }
+
+    [Fact]
+    public void The_history_keeps_which_replicas_an_epoch_has_fenced_whatever_its_words()
+    {
+        var fenced = new ConfigurationEvent(4, DateTimeOffset.UnixEpoch, "ada", "any") { Fenced = SlotSet.Of([0, 2]) };
+
+        var read = ConfigurationCodec.Decode(ConfigurationCodec.Encode(Three.After(Three, fenced)));
+
+        Assert.Equal([0, 2], Enumerable.Range(0, 3).Where(slot => read.HasFenced(slot, epoch: 4)));
+        Assert.False(read.HasFenced(0, epoch: 3));
     }
 
     [Fact]

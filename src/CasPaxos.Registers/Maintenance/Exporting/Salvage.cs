@@ -3,7 +3,6 @@ using CasPaxos.Partitions;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Records;
 using CasPaxos.Registers.Acceptors;
-using CasPaxos.Registers.Rejoining;
 using CasPaxos.Registers.Slots;
 using CasPaxos.Roots;
 
@@ -188,7 +187,7 @@ internal sealed class Salvage
 
         // It may have been told of its fence. If not, only a rejoin changes the incarnation of a member that stays.
         var slot = FindSlot(own, store) ?? own.All.ToList().Cast<int?>().FirstOrDefault(
-            one => _records.Any(record => Rejoiner.IsFenceOf(record, one!.Value, own.Epoch)));
+            one => _records.Any(record => record.HasFenced(one!.Value, own.Epoch)));
         return slot is { } found && _configuration.All.Contains(found)
             && own.Members[found].Since == _configuration.Members[found].Since
                 ? found

@@ -147,6 +147,40 @@ public abstract class RejoinSuite(DatabaseProduct product)
 
     [Fact]
     [Trait("Category", "Slow")]
+    public async Task A_second_promotion_after_the_fence_needs_no_operator()
+    {
+        await using var cluster = await StartAsync(product);
+        var before = cluster.Client.Configuration.Incarnations;
+        await cluster[2].Server.KillAsync();
+        await cluster.PutAsync("not in 2", "v");
+        await cluster[2].Server.RestartAsync();
+        await cluster.RejoinedAsync(2, former: Guid.Empty);
+        await cluster[0].PromoteAsync();
+        using var interrupted = cluster.NewRejoiner(static (_, _) => throw new OperationCanceledException());
+        await Assert.ThrowsAsync<OperationCanceledException>(() => RunAsync(interrupted));
+        await new HealingCommands(cluster.Client).SwitchAsync(on: true, by: null, default);
+        var standby = await cluster[1].CopyFilesAsync();
+        await cluster.PutAsync("only in 2", "v");
+        await cluster.PromoteAsync(standby);
+
+        cluster.Switch(1);
+        await cluster[3].Server.KillAsync();
+        using var rejoiner = cluster.NewRejoiner();
+        await RunAsync(rejoiner);
+        await cluster.RejoinedAsync(1, before[1]);
+        await cluster.PutAsync("meanwhile", "v");
+        await RunAsync(rejoiner);
+        await cluster.RejoinedAsync(0, before[0]);
+
+        await cluster[2].Server.KillAsync();
+        Assert.Equal(3, (await cluster.ReadRecordAsync()).Configuration.Epoch);
+        Assert.Equal("v", await cluster.GetAsync("not in 2"));
+        Assert.Equal("v", await cluster.GetAsync("only in 2"));
+        Assert.Equal("v", await cluster.GetAsync("meanwhile"));
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
     public async Task A_salvage_during_a_rejoin_takes_the_claimed_database_and_the_former_primary()
     {
         await using var scope = new TestScope();
@@ -269,7 +303,8 @@ public sealed class RejoinOnPostgres() : RejoinSuite(DatabaseProduct.Postgres)
             """
             DROP TABLE caspaxos.rejoin;
             DROP FUNCTION caspaxos.rejoin_start, caspaxos.rejoin_state, caspaxos.rejoin_recall, caspaxos.rejoin_claim,
-                caspaxos.rejoin_admit, caspaxos.rejoin_scan, caspaxos.rejoin_write, caspaxos.rejoin_finish
+                caspaxos.rejoin_admit, caspaxos.rejoin_scan, caspaxos.rejoin_write, caspaxos.rejoin_finish,
+                caspaxos.rejoin_read
             """,
             Database);
         using var rejoiner = cluster.NewRejoiner();

@@ -24,6 +24,9 @@ internal sealed class ClusterFaults(Cluster cluster) : IClusterActor
     /// <inheritdoc cref="ModelServer.RefusalRate"/>
     public double RefusalRate { get; init; }
 
+    /// <summary>While it returns true, only messages fail.</summary>
+    public Func<bool> IsSuspended { get; init; } = static () => false;
+
     public override string ToString() => $"{_count} faults, {_rate} of the messages fail";
 
     public async Task RunAsync()
@@ -54,6 +57,11 @@ internal sealed class ClusterFaults(Cluster cluster) : IClusterActor
 
     private void InjectFault()
     {
+        if (IsSuspended())
+        {
+            return;
+        }
+
         var slot = _random.Pick<int>([.. cluster.Newest.All.ToList()]);
         var (server, seconds) = (cluster.ServerOf(slot), Cluster.FaultMax * Math.Pow(_random.NextDouble(), 2));
         var victim = cluster.Processes is [_, ..] alive ? _random.Pick<ClusterProcess>([.. alive]) : null;

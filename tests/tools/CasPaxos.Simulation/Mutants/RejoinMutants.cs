@@ -7,7 +7,7 @@ internal static class RejoinMutants
 {
     private const string Job = "client/Rejoiner.cs";
     private const string Pass = "client/Reconciler.cs";
-    private const string Rules = "core/RejoinRules.cs";
+    private const string Second = "core/SecondPromotion.cs";
     private const string Reconcile = "var reconciler = await ReconcileAsync(current, slot, tables, claim, stop);";
 
     private static readonly Mutant[] Shortcuts =
@@ -19,7 +19,7 @@ internal static class RejoinMutants
         new(
             "rejoin-keeps-incarnation",
             "A rejoining store keeps its incarnation, so the former primary serves in the new epoch too (rule R2).",
-            new Patch(Job, "Surroundings.NewGuid()", "found.Incarnation")),
+            new Patch(Job, "ClaimOf(found, Surroundings.NewGuid())", "ClaimOf(found, found.Incarnation)")),
         new(
             "rejoin-copies-nothing",
             "A store votes again after the fence, without a reconciliation (rule R5).",
@@ -60,11 +60,27 @@ internal static class RejoinMutants
         new(
             "claim-is-never-renewed",
             "A store that restarts during its rejoin keeps a claim that no longer holds (rule R2).",
-            new Patch(Rules, " && claim.Start == found.Start", "")),
+            new Patch("core/RejoinRules.cs", "found.ValidClaim ??", "found.Claim ??")),
         new(
             "clone-fences-replica",
             "A rejoin begins without asking whether a silo still uses the replica (rule R1).",
-            new Patch(Job, "await proof.AskSilosAsync(registers, found, find, stop);", "")),
+            new Patch(Job, "await proof.AskSilosAsync(quorum, found, find, stop);", "")),
+        new(
+            "second-standby-lacks-fence",
+            "A second standby keeps its rows, although it has not adopted the first one's fence (rule R7).",
+            new Patch(Second, "Second.Epoch == Current.Epoch && (", "(")),
+        new(
+            "first-rejoin-goes-on",
+            "After a second promotion, the first rejoin keeps its claim, and may end with its old listing (rule R7).",
+            new Patch(Second, "First.Claim!.Unvoted == Unvoted", "First.Claim!.Formers.Count > 0")),
+        new(
+            "void-claim-proves-no-vote",
+            "A claim of another start counts as proof that the first replica has never voted (rule R7).",
+            new Patch(Second, "First.ValidClaim is", "First.Claim is")),
+        new(
+            "second-standby-keeps-incarnation",
+            "A second standby keeps its incarnation, so its former primary serves in the new epoch too (rule R7).",
+            new Patch(Job, "ClaimOfSecond(Surroundings.NewGuid())", "ClaimOfSecond(second.Found.Incarnation)")),
     ];
 
     public static readonly Mutant[] All =

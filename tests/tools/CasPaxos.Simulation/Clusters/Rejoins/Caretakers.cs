@@ -23,6 +23,9 @@ internal sealed class Caretakers(Cluster cluster, RejoinJudge judge, bool hasClo
     private readonly int _count = cluster.Random.Between(1, 2);
     private readonly int _pageSize = cluster.Random.Pick(2, 5, 2000);
 
+    /// <summary>While it returns true, they go on after the faults.</summary>
+    private Func<bool> IsNeeded { get; init; } = static () => false;
+
     public static (Cluster, IClusterActor[]) Draw(ClientWorld world)
     {
         var cluster = new Cluster(world, world.Random.Pick(3, 3, 3, 4, 5), hasNodes: false, isNear: true);
@@ -30,6 +33,19 @@ internal sealed class Caretakers(Cluster cluster, RejoinJudge judge, bool hasClo
         if (world.Seed % 10 == 3)
         {
             return (cluster, [new Caretakers(cluster, judge, hasClone: true), new Callers(cluster)]);
+        }
+
+        if (world.Seed % 10 is 6 or 7 && cluster.Servers.Count < 5)
+        {
+            var promotions = new SecondPromotions(cluster, judge);
+            var faults = new ClusterFaults(cluster)
+            {
+                LosesData = false,
+                RefusalRate = world.Random.Pick(0, 0.1, 0.3),
+                IsSuspended = () => promotions.IsFencing,
+            };
+            var caretakers = new Caretakers(cluster, judge, hasClone: false) { IsNeeded = () => promotions.IsFencing };
+            return (cluster, [faults, promotions, caretakers, new Callers(cluster) { PauseMax = 0.6 }]);
         }
 
         return (cluster,
@@ -124,7 +140,7 @@ internal sealed class Caretakers(Cluster cluster, RejoinJudge judge, bool hasClo
 
     private async Task RepeatAsync(ClusterProcess process, double pauseMax, Func<Task> run)
     {
-        for (; !cluster.IsCalm; await cluster.World.SleepAsync(pauseMax * cluster.Random.NextDouble()))
+        for (; !cluster.IsCalm || IsNeeded(); await cluster.World.SleepAsync(pauseMax * cluster.Random.NextDouble()))
         {
             await TryAsync(process, run);
         }

@@ -25,6 +25,14 @@ internal sealed class ModelRejoin(ServerLink link, Func<SlotFacts> describe) : I
     public Task<IReadOnlyList<OpeningMark>> RecallAsync(Guid other, CancellationToken cancellationToken) =>
         link.CallAsync("Recall", () => Server.Disk.HeardOf(other), cancellationToken);
 
+    public Task<AcceptorRow?> ReadAsync(string start, RegisterKey key, CancellationToken cancellationToken) =>
+        link.CallAsync(
+            "Stand in",
+            () => start != Start ? throw Server.Refusal("it has changed.")
+                : Server.Disk.Rows.GetValueOrDefault(key) is { } row ? row with { Promised = row.Accepted }
+                : null,
+            cancellationToken);
+
     public Task ClaimAsync(Guid held, RejoinClaim claim, CancellationToken cancellationToken) => link.CallAsync(
         "Claim",
         () => Server.Disk = Server.Disk is { Identity: { } own } disk && own.Incarnation == held
@@ -75,6 +83,7 @@ internal sealed class ModelRejoin(ServerLink link, Func<SlotFacts> describe) : I
                 PutBack = null,
                 Claim = null,
                 IsOld = false,
+                HasKeptRows = SecondPromotion.KeepsRows(claim),
             };
             Server.Serves = false;
         },

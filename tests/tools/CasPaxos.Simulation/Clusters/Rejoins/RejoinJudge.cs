@@ -76,7 +76,7 @@ internal sealed class RejoinJudge
             _fences.TryAdd(incarnation, _cluster.Newest.Epoch);
         }
 
-        foreach (var server in voting.Where(one => _fences[one.Disk.Identity!.Incarnation] > 1))
+        foreach (var server in voting.Where(one => !one.Disk.HasKeptRows && _fences[one.Disk.Identity!.Incarnation] > 1))
         {
             foreach (var (key, row) in voting.SelectMany(static other => other.Disk.Rows))
             {
