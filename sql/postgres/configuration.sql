@@ -30,7 +30,7 @@ BEGIN
          system_identifier, timeline, database_oid, identity_oid, register_oid)
     SELECT p_format_version, p_complete, p_cluster_id, p_incarnation, p_epoch, p_is_member, p_configuration,
            (SELECT c.system_identifier FROM pg_control_system() AS c),
-           ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::bigint,
+           caspaxos.timeline(),
            (SELECT d.oid FROM pg_database AS d WHERE d.datname = current_database()),
            'caspaxos.identity'::regclass, 'caspaxos.register'::regclass;
     INSERT INTO caspaxos.configuration (epoch, content)

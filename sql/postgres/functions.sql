@@ -451,6 +451,21 @@ BEGIN
 END
 $$;
 
+-- Returns the timeline of the server, which each promotion changes. Aurora does not show it. There the result is the
+-- negative time of the server's start, since any start may be a promotion (rule R8). Only functions of this schema may
+-- call it, because it uses the search path of its caller.
+CREATE FUNCTION caspaxos.timeline() RETURNS bigint
+LANGUAGE plpgsql VOLATILE
+AS $$
+BEGIN
+    PERFORM aurora_version(); -- The catalogue may hide this function.
+    RETURN -(extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint;
+EXCEPTION WHEN undefined_function THEN
+    -- The control file would show a new timeline only after the next checkpoint.
+    RETURN ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::bigint;
+END
+$$;
+
 -- Returns the identity of this database, or no row if it has none. The column in_place says whether the database is
 -- still where it was initialised. The first column must stay the first in all formats: the library also reads the
 -- format version of older and newer databases, to explain why it refuses them.
@@ -466,8 +481,7 @@ AS $$
            -- Empty if the database is where it was initialised. Otherwise the first property that differs.
            CASE WHEN i.system_identifier <> (SELECT c.system_identifier FROM pg_control_system() AS c)
                 THEN 'system_identifier'
-                -- The control file would show a new timeline only after the next checkpoint.
-                WHEN i.timeline <> ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::bigint
+                WHEN greatest(i.timeline, 0) <> greatest(caspaxos.timeline(), 0)
                 THEN 'timeline'
                 WHEN i.database_oid <> (SELECT d.oid FROM pg_database AS d WHERE d.datname = current_database())
                 THEN 'database oid'

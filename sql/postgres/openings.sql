@@ -32,15 +32,18 @@ COMMENT ON TABLE caspaxos.heard IS
     'The greatest known mark of each opening of the other slots. Shows if a slot was restored to an earlier state.';
 
 -- Returns when the server started, whether this opening serves, why it must never serve, and the marks of all openings.
+-- The last column is true if the opening waits on a server that cannot show whether it was promoted (rule R8).
 CREATE FUNCTION caspaxos.opening_state(
     p_incarnation uuid,
-    OUT started timestamptz, OUT serves boolean, OUT put_back text, OUT openings uuid[], OUT marks bigint[])
+    OUT started timestamptz, OUT serves boolean, OUT put_back text, OUT openings uuid[], OUT marks bigint[],
+    OUT unproved boolean)
 LANGUAGE sql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $$
     SELECT pg_postmaster_start_time(), i.opened IS NOT DISTINCT FROM pg_postmaster_start_time(), i.put_back,
            coalesce((SELECT array_agg(o.id ORDER BY o.id) FROM caspaxos.opening AS o), '{}'),
-           coalesce((SELECT array_agg(o.mark ORDER BY o.id) FROM caspaxos.opening AS o), '{}')
+           coalesce((SELECT array_agg(o.mark ORDER BY o.id) FROM caspaxos.opening AS o), '{}'),
+           i.timeline < 0 AND i.timeline <> caspaxos.timeline() AND i.opened IS DISTINCT FROM pg_postmaster_start_time()
       FROM caspaxos.identity AS i
      WHERE i.incarnation = p_incarnation
 $$;

@@ -63,7 +63,15 @@ CREATE OR REPLACE FUNCTION caspaxos.rejoin_claim(
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $$
+DECLARE
+    present bigint;
 BEGIN
+    IF to_regproc('caspaxos.timeline') IS NULL THEN -- The database is of release 0.8 or earlier.
+        present := ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::bigint;
+    ELSE
+        present := caspaxos.timeline();
+    END IF;
+
     -- A dump creates the key and the trigger after it has loaded the rows.
     IF to_regclass('caspaxos.register_pkey') IS NULL OR NOT EXISTS (
         SELECT FROM pg_trigger AS t WHERE t.tgrelid = 'caspaxos.register'::regclass AND t.tgname = 'refuse_to_forget')
@@ -76,11 +84,12 @@ BEGIN
     UPDATE caspaxos.identity AS i
        SET incarnation = p_incarnation, complete = true, opened = NULL, put_back = p_reason,
            system_identifier = (SELECT c.system_identifier FROM pg_control_system() AS c),
-           timeline = ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::bigint,
+           timeline = present,
            database_oid = (SELECT d.oid FROM pg_database AS d WHERE d.datname = current_database()),
            identity_oid = 'caspaxos.identity'::regclass, register_oid = 'caspaxos.register'::regclass
      WHERE i.incarnation = p_held AND p_start = caspaxos.rejoin_start()
-       AND (i.put_back IS NOT NULL OR (SELECT d.in_place FROM caspaxos.describe() AS d) <> '');
+       AND (i.put_back IS NOT NULL OR (SELECT d.in_place FROM caspaxos.describe() AS d) <> ''
+            OR (i.timeline <> present AND i.opened IS DISTINCT FROM pg_postmaster_start_time()));
     IF NOT FOUND THEN
         RAISE EXCEPTION 'caspaxos: this database has changed since it was examined' USING ERRCODE = 'CP001';
     END IF;

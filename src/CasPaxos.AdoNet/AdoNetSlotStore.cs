@@ -28,9 +28,6 @@ internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetL
 
     public Guid? Incarnation => null;
 
-    /// <summary>A rejoin has never run on a real SQL Server.</summary>
-    public bool CanRejoin => database.Dialect is MySqlDialect;
-
     private string Place => PlaceOf(slot);
 
     private AdoNetDatabase Database => database;

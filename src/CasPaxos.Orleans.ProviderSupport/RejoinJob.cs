@@ -16,8 +16,7 @@ internal sealed partial class RejoinJob(IServiceProvider services, ILogger<Rejoi
     private readonly ConcurrentDictionary<RegisterHost, Lazy<Rejoiner>> _rejoiners = [];
 
     /// <summary>True if a cluster has a replica that can rejoin.</summary>
-    public static bool Covers(SlotView view) =>
-        view.Slots.Any(static slot => slot?.Store is IRejoinableStore { CanRejoin: true });
+    public static bool Covers(SlotView view) => view.Slots.Any(static slot => slot?.Store is IRejoinableStore);
 
     public void Participate(ISiloLifecycle lifecycle)
     {

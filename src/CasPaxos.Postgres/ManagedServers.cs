@@ -2,7 +2,7 @@ using Npgsql;
 
 namespace CasPaxos.Postgres;
 
-/// <summary>Recognises the ways to run PostgreSQL that do not suit a replica.</summary>
+/// <summary>Recognises the ways to run PostgreSQL that an operator must know of.</summary>
 internal static class ManagedServers
 {
     public const string Patroni =
@@ -22,31 +22,16 @@ internal static class ManagedServers
         await reader.ReadAsync(CancellationToken.None) && reader.GetBoolean(0);
 
     /// <summary>Returns what an operator must know before the server gets data; null if there is nothing.</summary>
-    public static async Task<string?> FindCaveatAsync(NpgsqlConnection connection, CancellationToken deadline) =>
-        await TryAsync(connection, PatroniQuery, deadline) is true ? Patroni : null;
-
-    /// <summary>Returns why the server cannot get a replica; null if it can.</summary>
-    /// <remarks>Aurora may hide its function from the catalogue. Other servers would log a call as an error.</remarks>
-    public static async Task<string?> FindProblemAsync(NpgsqlConnection connection, CancellationToken deadline) =>
-        await TryAsync(connection, "SELECT pg_walfile_name(pg_current_wal_lsn())", deadline) is PostgresException wal
-        && await TryAsync(connection, "SELECT aurora_version()", deadline) is string
-            ? "the server is Aurora PostgreSQL, which refuses the functions by which a replica notices a promotion " +
-                $"({wal.MessageText}). Use RDS for PostgreSQL instead."
-            : null;
-
-    /// <returns>The first value, or the server's error.</returns>
-    private static async Task<object?> TryAsync(NpgsqlConnection connection, string query, CancellationToken deadline)
+    public static async Task<string?> FindCaveatAsync(NpgsqlConnection connection, CancellationToken deadline)
     {
         try
         {
-#pragma warning disable CA2100 // Only the constants of this class.
-            await using var command = new NpgsqlCommand(query, connection);
-#pragma warning restore CA2100
-            return await command.ExecuteScalarAsync(deadline);
+            await using var command = new NpgsqlCommand(PatroniQuery, connection);
+            return await command.ExecuteScalarAsync(deadline) is true ? Patroni : null;
         }
         catch (PostgresException failure) when (failure.InvariantSeverity == "ERROR")
         {
-            return failure;
+            return null;
         }
     }
 }

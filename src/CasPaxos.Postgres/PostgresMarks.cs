@@ -25,7 +25,10 @@ internal sealed class PostgresMarks(NpgsqlConnection connection, Guid incarnatio
         _started = reader.GetDateTime(0);
         var marks = reader.GetFieldValue<Guid[]>(3).Zip(
             reader.GetFieldValue<long[]>(4), static (opening, mark) => new OpeningMark(opening, mark));
-        return new StoreOpening(reader.GetBoolean(1), reader.IsDBNull(2) ? null : reader.GetString(2), [.. marks]);
+        return new StoreOpening(reader.GetBoolean(1), reader.IsDBNull(2) ? null : reader.GetString(2), [.. marks])
+        {
+            IsUnproved = reader.FieldCount > 5 && reader.GetBoolean(5), // Databases of release 0.8 lack the column.
+        };
     }
 
     public Task ServeAsync() => WriteAsync(Command("SELECT caspaxos.begin_to_serve($1, $2)", Started()));

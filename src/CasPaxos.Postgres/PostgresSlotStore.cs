@@ -173,7 +173,7 @@ internal sealed class PostgresSlotStore : IRefillableStore, IRejoinableStore, IC
         // An init must find this before it writes to any slot. A member may still answer reads.
         var readOnly = server.IsReadOnly ? $"it is read-only. {ServerFacts.ReadOnlyRemedy}" : null;
         var isNew = server.Problem is null && identity is not { Complete: true };
-        problem ??= isNew ? readOnly ?? await ManagedServers.FindProblemAsync(connection, deadline) : null;
+        problem ??= isNew ? readOnly : null;
         return facts with
         {
             Caveat = isNew ? await ManagedServers.FindCaveatAsync(connection, deadline) : null,

@@ -34,13 +34,12 @@ internal static class Refill
             return null;
         }
 
-        var neverServes = own.Displaced is not null || facts.Opening?.PutBack is not null;
         if (current.FindSlot(own.Incarnation) is not { } held)
         {
             // An earlier refill was aborted, or its store was displaced before it joined.
             var hasLeft = own.Configuration?.Epoch <= current.Epoch;
             var isInPlace = current.Members.ElementAtOrDefault(facts.Slot).Address == store.Address;
-            return isInPlace && (hasLeft || (neverServes && own.Configuration is null)) ? own.Incarnation : null;
+            return isInPlace && (hasLeft || (facts.IsSpent && own.Configuration is null)) ? own.Incarnation : null;
         }
 
         if (held != facts.Slot)
@@ -48,7 +47,7 @@ internal static class Refill
             throw new ClusterException($"{store.Address} holds replica {held}, not replica {facts.Slot}.");
         }
 
-        return neverServes ? own.Incarnation : throw new ClusterException(
+        return facts.IsSpent ? own.Incarnation : throw new ClusterException(
             $"Replica {held} was neither promoted nor restored, so it needs no refill. 'caspaxos status' shows " +
             "whether it serves.");
     }

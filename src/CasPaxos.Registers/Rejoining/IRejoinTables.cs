@@ -9,9 +9,6 @@ namespace CasPaxos.Registers.Rejoining;
 /// <summary>A store whose replica can rejoin after its server was promoted or restored.</summary>
 internal interface IRejoinableStore : ISlotStore
 {
-    /// <summary>False if its product cannot rejoin.</summary>
-    bool CanRejoin => true;
-
     /// <summary>Prepares the access. It connects to nothing yet.</summary>
     IRejoinTables OpenForRejoin();
 }
@@ -58,7 +55,7 @@ internal interface IRejoinTables : IDisposable
 
     /// <summary>Describes a probed database for <see cref="ExamineAsync"/>, without its start and its claim.</summary>
     static RejoinCandidate? FindSpent(SlotFacts facts) =>
-        facts.Identity is { Unreadable: null } own && (own.Displaced ?? facts.Opening?.PutBack) is not null
+        facts.Identity is { Unreadable: null } own && facts.IsSpent
             ? new(own.ClusterId, own.Incarnation, own.Configuration?.Epoch ?? 0, Start: "")
             {
                 IsPromoted = own.IsPromoted,

@@ -71,8 +71,8 @@ internal sealed class RejoinProof(Configuration current, IReadOnlyList<OpenedSlo
         Task.WhenAll(others.ToList().Select(other => CheckAsync(other, tables, stop)));
 
     private static bool Holds(SlotFacts facts, Guid incarnation) =>
-        facts is { Identity.Displaced: null, Opening.PutBack: null } && facts.Identity.Incarnation == incarnation
-        && facts.ServerProblem is null;
+        facts is { Opening: not null, IsSpent: false, ServerProblem: null }
+        && facts.Identity?.Incarnation == incarnation;
 
     private async Task CheckAsync(int other, IRejoinTables tables, CancellationToken stop)
     {

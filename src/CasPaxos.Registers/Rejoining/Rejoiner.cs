@@ -9,7 +9,7 @@ using CasPaxos.Rejoining;
 namespace CasPaxos.Registers.Rejoining;
 
 /// <summary>
-/// Brings a replica back whose database was promoted or restored (rules R1 to R7). Several processes may do so at once,
+/// Brings a replica back whose database was promoted or restored (rules R1 to R8). Several processes may do so at once,
 /// and each may stop at any moment. <see cref="RunAsync"/> and <see cref="RepairAsync"/> may run beside each other.
 /// </summary>
 /// <param name="registers">The cluster.</param>
@@ -158,7 +158,7 @@ internal sealed class Rejoiner(
         List<(int, IRejoinTables)> databases = [];
         foreach (var (slot, store) in stores.Index())
         {
-            if (store is IRejoinableStore { CanRejoin: true } database)
+            if (store is IRejoinableStore database)
             {
                 databases.Add((slot, _tables[store] = _tables.GetValueOrDefault(store) ?? database.OpenForRejoin()));
             }

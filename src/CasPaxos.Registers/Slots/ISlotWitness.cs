@@ -12,6 +12,10 @@ internal interface ISlotWitness
     /// <summary>Says why this slot does not store the marks of another, although it answers; null if it does.</summary>
     string? FindWarning(Guid other) => null;
 
+    /// <summary>False for a database that has not been admitted since its server started.</summary>
+    /// <exception cref="AcceptorUnavailableException">The slot did not answer.</exception>
+    Task<bool> ServesAsync(CancellationToken cancellationToken) => Task.FromResult(true);
+
     /// <summary>Reports a mark of another slot, and returns the marks that this slot already knew of it.</summary>
     /// <param name="other">The other slot's incarnation.</param>
     /// <param name="mark">A mark that is durable at the other slot; null to report none.</param>
@@ -40,6 +44,11 @@ internal sealed record StoreOpening(bool Serves, string? PutBack, IReadOnlyList<
     /// If the store is a copy that no operator has confirmed (<see cref="Origins"/>): how to do so. Otherwise null.
     /// </summary>
     public string? HowToConfirmCopy { get; init; }
+
+    /// <summary>
+    /// True if it does not serve yet, and its server cannot show whether its start was a promotion (rule R8).
+    /// </summary>
+    public bool IsUnproved { get; init; }
 }
 
 /// <summary>A store that keeps marks. It makes no decisions: see <see cref="SlotMarks"/>.</summary>

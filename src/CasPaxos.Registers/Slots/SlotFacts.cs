@@ -61,6 +61,9 @@ internal sealed partial record SlotFacts(int Slot, string Place)
     /// <summary>The marks of the store, and whether it is an old copy; null if the probe does not read them.</summary>
     public StoreOpening? Opening { get; init; }
 
+    /// <summary>True if the store may have lost commits, so that it needs a rejoin or a refill.</summary>
+    public bool IsSpent => Identity?.Displaced is not null || Opening is { PutBack: not null } or { IsUnproved: true };
+
     /// <summary>The zone in the settings of a node; null for none.</summary>
     public string? Zone { get; init; }
 

@@ -60,6 +60,9 @@ public sealed class TcpProxy : IAsyncDisposable
     /// <summary>The port of the server. A change leaves the open connections as they are.</summary>
     public int TargetPort { get; set; }
 
+    /// <summary>Changes each piece of data in place. The second argument is true for one to the server.</summary>
+    public Action<Memory<byte>, bool>? Rewrite { get; set; }
+
     /// <summary>The port on which the proxy listens.</summary>
     public int Port { get; }
 
@@ -200,6 +203,8 @@ public sealed class TcpProxy : IAsyncDisposable
                 {
                     continue;
                 }
+
+                Rewrite?.Invoke(buffer.AsMemory(0, count), toServer);
 
                 // Delayed data does not hold up the data behind it, as on a long cable.
                 forwarded = ForwardAsync(forwarded, to, buffer[..count]);

@@ -38,24 +38,6 @@ public sealed class HostingTests : IDisposable
     }
 
     [Fact]
-    public async Task Aurora_is_refused_by_name_before_anything_is_written()
-    {
-        var server = await StartPostgresAsync([]);
-        await server.ExecuteAsync("""
-            CREATE FUNCTION pg_catalog.aurora_version() RETURNS text LANGUAGE sql AS $$ SELECT '15.4.0' $$;
-            ALTER FUNCTION pg_current_wal_lsn RENAME TO former_wal_lsn;
-            CREATE FUNCTION pg_catalog.pg_current_wal_lsn() RETURNS pg_lsn LANGUAGE plpgsql AS
-                $$ BEGIN RAISE 'wal_level must be set to logical'; END $$;
-            """);
-
-        var refusal = await Assert.ThrowsAsync<ClusterException>(
-            () => Replicas.InitializeAsync(server.ConnectionString()));
-
-        Assert.Matches("Aurora PostgreSQL.*wal_level.*Use RDS", refusal.Message);
-        Assert.Equal(0L, await server.ExecuteAsync("SELECT count(*) FROM pg_roles WHERE rolname LIKE 'caspaxos%'"));
-    }
-
-    [Fact]
     public async Task A_login_that_may_not_see_the_settings_has_a_replica_that_serves()
     {
         var server = await StartPostgresAsync([]);

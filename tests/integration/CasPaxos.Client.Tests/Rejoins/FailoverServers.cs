@@ -25,6 +25,7 @@ internal sealed class FailoverServers(TestScope scope, DatabaseAdmin[] servers) 
 
     private readonly TcpProxy[] _addresses = [.. servers[..3].Select(one => scope.AddServer(new TcpProxy(one.Port)))];
     private OpenedCluster _opened = null!;
+    private string _settings = "";
 
     /// <summary>The server at the address of a replica. Number 3 is the one without an address.</summary>
     public DatabaseAdmin this[int slot] => servers[slot];
@@ -35,18 +36,20 @@ internal sealed class FailoverServers(TestScope scope, DatabaseAdmin[] servers) 
     /// <summary>The options that let a command find the cluster.</summary>
     public string[] Direct => [.. Enumerable.Range(0, 3).SelectMany(slot => new[] { "--direct", OwnerOf(slot) })];
 
-    public static async Task<FailoverServers> StartAsync(DatabaseProduct product)
+    /// <param name="product">The product of all servers.</param>
+    /// <param name="isAurora">True to let the servers look like Aurora, which cannot show a promotion.</param>
+    public static async Task<FailoverServers> StartAsync(DatabaseProduct product, bool isAurora = false)
     {
         Skip.For(DatabaseAdmin.SkipReasonOf(product));
         var scope = new TestScope();
         var cluster = new FailoverServers(scope, await Task.WhenAll(
             Enumerable.Range(0, 4).Select(async _ => scope.AddServer(await DatabaseAdmin.StartAsync(product)))));
-        await cluster.InitializeAsync();
+        await cluster.InitializeAsync(isAurora);
         return cluster;
     }
 
     /// <summary>The silos' connection string for the address of a replica.</summary>
-    public string AddressOf(int slot) => At(slot, ServerOf(slot));
+    public string AddressOf(int slot) => At(slot, ServerOf(slot)) + _settings;
 
     /// <summary>The silos' connection string for a server itself.</summary>
     public string ServerOf(int slot) => servers[slot].ConnectionString(Database, Login, Password);
@@ -139,27 +142,32 @@ internal sealed class FailoverServers(TestScope scope, DatabaseAdmin[] servers) 
         async () =>
         {
             await Client.Configurations.ExchangeAsync(default);
-            var member = _opened.Open(Client.Configuration)[slot]!;
-            return member.Incarnation == former ? "no fence" : (await member.StatusAsync(default)).Problem;
+            return Client.Configuration.Incarnations[slot] == former ? "no fence" : await ProblemOfAsync(slot);
         },
         static problem => problem is null);
+
+    /// <summary>Returns why a replica does not serve; null if it does.</summary>
+    public async Task<string?> ProblemOfAsync(int slot) =>
+        (await _opened.Open(Client.Configuration)[slot]!.StatusAsync(default)).Problem;
 
     public ValueTask DisposeAsync() => scope.DisposeAsync();
 
     private static async Task<Snapshot> ApplyAsync(Func<Task<Outcome>> call) =>
         ((Outcome.Applied)await Eventually.ReachedAsync(call, static outcome => outcome is Outcome.Applied)).Current;
 
-    private string OwnerOf(int slot) => At(slot, servers[slot].ConnectionString(Database));
+    private string OwnerOf(int slot) => At(slot, servers[slot].ConnectionString(Database)) + _settings;
 
     private string At(int slot, string connection) => connection.Replace(
         $"Port={servers[slot].Port}", $"Port={_addresses[slot].Port}", StringComparison.Ordinal);
 
-    private async Task InitializeAsync()
+    private async Task InitializeAsync(bool isAurora)
     {
-        foreach (var server in servers.Take(3))
+        _settings = isAurora ? ";SslMode=" + (servers[0] is PostgresAdmin ? "Disable" : "None") : "";
+        foreach (var (server, address) in servers.Zip(_addresses))
         {
             await server.QueryAsync($"CREATE DATABASE {Database}");
             await server.CreateLoginAsync(Login, Password);
+            await (isAurora ? Aurora.ImitateAsync(server, Database, address) : Task.CompletedTask);
         }
 
         await ClusterSlots.InitializeAsync(StoresOf(OwnerOf), new(null, null, false, false), default);

@@ -12,7 +12,7 @@ using static CasPaxos.Client.Tests.FailoverServers;
 
 namespace CasPaxos.Client.Tests;
 
-/// <summary>Replicas come back by themselves after their servers were promoted or restored (rules R1 to R6).</summary>
+/// <summary>Replicas come back by themselves after their servers were promoted or restored (rules R1 to R8).</summary>
 public abstract class RejoinSuite(DatabaseProduct product)
 {
     private static readonly string Large = new('x', 300_000);
@@ -177,6 +177,31 @@ public abstract class RejoinSuite(DatabaseProduct product)
         Assert.Equal("v", await cluster.GetAsync("not in 2"));
         Assert.Equal("v", await cluster.GetAsync("only in 2"));
         Assert.Equal("v", await cluster.GetAsync("meanwhile"));
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_server_that_hides_its_history_rejoins_after_a_start_unless_the_outage_was_common()
+    {
+        await using var cluster = await StartAsync(product, isAurora: true);
+        using var rejoiner = cluster.NewRejoiner();
+        var before = cluster.Client.Configuration.Incarnations;
+        await Task.WhenAll(Enumerable.Range(0, 3).Select(slot => cluster.RejoinedAsync(slot, former: Guid.Empty)));
+        await cluster.PutAsync("kept", "v");
+
+        await cluster[1].Server.RestartAsync();
+        await Eventually.ReachedAsync(
+            () => cluster.ProblemOfAsync(1), static problem => problem?.Contains("cannot show whether") == true);
+        await RunAsync(rejoiner);
+        await cluster.RejoinedAsync(1, before[1]);
+
+        await Task.WhenAll(cluster[0].Server.KillAsync(), cluster[1].Server.KillAsync());
+        await cluster[1].Server.RestartAsync();
+        Assert.Equal("v", await cluster.GetAsync("kept"));
+        Assert.Equal(2, (await cluster.ReadRecordAsync()).Configuration.Epoch);
+
+        await cluster[0].Server.RestartAsync();
+        await cluster.SucceedAsync("cluster", "refill", "--slot", "0");
     }
 
     [Fact]

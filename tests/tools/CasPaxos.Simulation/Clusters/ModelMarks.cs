@@ -16,6 +16,7 @@ internal sealed class ModelMarks(SlotSeat seat, Guid opening, Hearing? hearing =
         disk => new StoreOpening(Server.Serves, disk.PutBack, disk.Marks)
         {
             HowToConfirmCopy = disk.IsCopy ? "confirm it" : null,
+            IsUnproved = Server.IsUnproved,
         });
 
     public Task<OpeningMark?> BeginAsync() => CallAsync<OpeningMark?>("Begin", _ => Raise());

@@ -68,6 +68,12 @@ internal sealed class ModelServer(ClientWorld world, string name, bool isNode, S
     /// <summary>True if this opening was admitted, and may answer batches.</summary>
     public bool Serves { get; set; }
 
+    /// <summary>True if it cannot show whether a start was a promotion.</summary>
+    public bool HidesHistory { get; set; }
+
+    /// <inheritdoc cref="StoreOpening.IsUnproved"/>
+    public bool IsUnproved => HidesHistory && !Serves && Disk.ProvedOpening != Opening;
+
     /// <summary>By how many seconds its answers are late.</summary>
     public double AnswerDelay { get; set; }
 

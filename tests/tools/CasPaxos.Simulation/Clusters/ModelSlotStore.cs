@@ -37,7 +37,7 @@ internal sealed class ModelSlotStore(Cluster cluster, ServerLink link, int numbe
     public Task CreateAsync(StoredIdentity identity, CancellationToken cancellationToken) => WriteAsync(
         "Create",
         disk => disk.Identity is null
-            ? disk with { Identity = identity, IsOld = false }
+            ? disk with { Identity = identity, IsOld = false, ProvedOpening = Server.Opening }
             : throw new ClusterException($"{Address}: another command has initialised it at the same time."),
         cancellationToken);
 
@@ -103,7 +103,7 @@ internal sealed class ModelSlotStore(Cluster cluster, ServerLink link, int numbe
         Offer = Server is { IsNode: true, Disk.Identity: null } && cluster.Processes.Count > 0
             ? new(cluster.Newest.ClusterId, IsSpare: false, FreeBytes: 1L << 40)
             : null,
-        Opening = new(Server.Serves, Server.Disk.PutBack, Server.Disk.Marks),
+        Opening = new(Server.Serves, Server.Disk.PutBack, Server.Disk.Marks) { IsUnproved = Server.IsUnproved },
     };
 
     private void RequireIncarnation(Guid incarnation)

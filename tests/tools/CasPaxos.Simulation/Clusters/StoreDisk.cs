@@ -36,6 +36,9 @@ internal sealed record StoreDisk
     /// <summary>Null unless it is rejoining.</summary>
     public RejoinClaim? Claim { get; init; }
 
+    /// <summary>The opening of its init, or of its last claim.</summary>
+    public Guid ProvedOpening { get; init; }
+
     /// <summary>True if its last rejoin was that of a second promotion. Only judges may look at this.</summary>
     public bool HasKeptRows { get; init; }
 

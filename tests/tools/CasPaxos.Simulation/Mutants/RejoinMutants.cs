@@ -81,6 +81,10 @@ internal static class RejoinMutants
             "second-standby-keeps-incarnation",
             "A second standby keeps its incarnation, so its former primary serves in the new epoch too (rule R7).",
             new Patch(Job, "ClaimOfSecond(Surroundings.NewGuid())", "ClaimOfSecond(second.Found.Incarnation)")),
+        new(
+            "unproved-start-counts-as-restart",
+            "A server that cannot show its history serves by its marks, although it could rejoin (rule R8).",
+            new Patch("client/SlotMarks.cs", "when opening.IsUnproved &&", "when opening.Serves &&")),
     ];
 
     public static readonly Mutant[] All =

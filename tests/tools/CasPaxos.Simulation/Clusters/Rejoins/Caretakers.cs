@@ -35,6 +35,15 @@ internal sealed class Caretakers(Cluster cluster, RejoinJudge judge, bool hasClo
             return (cluster, [new Caretakers(cluster, judge, hasClone: true), new Callers(cluster)]);
         }
 
+        if (world.Seed % 10 == 5)
+        {
+            cluster.Servers.ForEach(static server => server.HidesHistory = true);
+            return (cluster,
+            [
+                new Promotions(cluster, judge), new Caretakers(cluster, judge, hasClone: false), new Callers(cluster),
+            ]);
+        }
+
         if (world.Seed % 10 is 6 or 7 && cluster.Servers.Count < 5)
         {
             var promotions = new SecondPromotions(cluster, judge);

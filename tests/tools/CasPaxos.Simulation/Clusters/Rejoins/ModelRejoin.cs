@@ -36,12 +36,13 @@ internal sealed class ModelRejoin(ServerLink link, Func<SlotFacts> describe) : I
     public Task ClaimAsync(Guid held, RejoinClaim claim, CancellationToken cancellationToken) => link.CallAsync(
         "Claim",
         () => Server.Disk = Server.Disk is { Identity: { } own } disk && own.Incarnation == held
-            && claim.Start == Start && (own.Displaced ?? disk.PutBack) is not null
+            && claim.Start == Start && describe().IsSpent
                 ? disk with
                 {
                     Identity = own with { Incarnation = claim.Incarnation, Displaced = null, IsPromoted = false },
                     PutBack = IRejoinTables.Rejoining,
                     Claim = claim,
+                    ProvedOpening = Server.Opening,
                     IsOld = true,
                 }
                 : throw Server.Refusal("it has changed."),

@@ -24,6 +24,7 @@ internal sealed class Promotions(Cluster cluster, RejoinJudge judge) : IClusterA
             // With five replicas, two may be out. Neither can rejoin then.
             var others = judge.Voting.Except(default(SlotSet).With(Math.Max(0, slot)));
             if (slot >= 0 && cluster.Servers[slot].Disk.Identity is not null && cluster.Newest.IsReadQuorum(others)
+                && !(cluster.Servers[slot].HidesHistory && IsOutageCommon(slot))
                 && (others.Count == cluster.Servers.Count - 1 ? judge.Voting.Contains(slot) || slot == rejoining
                     : _random.Chance(0.001)))
             {
@@ -34,6 +35,9 @@ internal sealed class Promotions(Cluster cluster, RejoinJudge judge) : IClusterA
 
         cluster.Servers.ForEach(static server => server.Route = null);
     }
+
+    /// <summary>The marks would decide then, which can lose the writes after the last one.</summary>
+    private bool IsOutageCommon(int slot) => cluster.Servers.Where((_, other) => other != slot).Any(one => !one.Serves);
 
     private void Replace(ModelServer server, int slot)
     {
@@ -47,7 +51,7 @@ internal sealed class Promotions(Cluster cluster, RejoinJudge judge) : IClusterA
         cluster.World.Note("fault", $"{server.Name} becomes a {(isPromoted ? "standby" : "snapshot")} of {age} s ago.");
         server.Route = isPromoted && _random.Chance(0.7) ? KeepRunning(server, slot) : null;
         server.MayServeOld = isPromoted;
-        server.Crash(0.5 * _random.NextDouble(), isPromoted ? past.Promoted() : past);
+        server.Crash(0.5 * _random.NextDouble(), isPromoted && !server.HidesHistory ? past.Promoted() : past);
     }
 
     private Func<ServerLink, ModelServer?> KeepRunning(ModelServer server, int slot)

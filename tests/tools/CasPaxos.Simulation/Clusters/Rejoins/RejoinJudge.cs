@@ -28,7 +28,7 @@ internal sealed class RejoinJudge
     public SlotSet Voting => SlotSet.Of(_cluster.Newest.All.ToList().Where(slot =>
         _cluster.Servers[slot] is { Disk: { PutBack: null, Identity: { } own } disk } server
         && own.Incarnation == _cluster.Newest.Incarnations[slot]
-        && (server.Serves || (!disk.IsOld && own.Displaced is null))));
+        && (server.Serves || (!disk.IsOld && own.Displaced is null && !server.IsUnproved))));
 
     public void Watch(ModelServer server, int slot)
     {
