@@ -193,6 +193,7 @@ install_programs() {
         scripts/mysql.sh || echo "The tests of MySQL will be skipped."
     fi
     if [ "$mode" = release ]; then
+        scripts/install.sh patroni=patroni,python3-etcd etcd=etcd-server || missing=true
         scripts/kubernetes.sh || echo "The tests of Kubernetes will be skipped."
         { scripts/install.sh /usr/lib/wine/wine64=wine,wine64 /usr/bin/script=bsdutils && scripts/wine.sh; } ||
             missing=true

@@ -104,8 +104,11 @@ internal sealed class FailoverServers(TestScope scope, DatabaseAdmin[] servers) 
     public void Switch(int slot)
     {
         (servers[slot], servers[3]) = (servers[3], servers[slot]);
-        _addresses[slot].TargetPort = servers[slot].Port;
+        Point(slot, servers[slot].Port);
     }
+
+    /// <summary>Points an address at any server.</summary>
+    public void Point(int slot, int port) => _addresses[slot].TargetPort = port;
 
     public async Task<CliResult> SucceedAsync(params string[] arguments)
     {
