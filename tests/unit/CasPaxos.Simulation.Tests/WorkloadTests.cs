@@ -26,6 +26,7 @@ public sealed class WorkloadTests
     [InlineData("Loads", "has loaded")]
     [InlineData("Rollback", "know of later changes")]
     [InlineData("Rejoins", "Reconcile", "Finish", "former primary: Accept")]
+    [InlineData("Standbys", "Stand in", "adopts epoch 3", "An operator returns")]
     public void The_first_seeds_of_a_cluster_do_its_work(string workload, params string[] work) =>
         RequireWork(ClusterRun.FirstSeedOf(workload), work);
 

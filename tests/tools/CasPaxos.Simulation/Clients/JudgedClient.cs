@@ -102,6 +102,9 @@ internal sealed class JudgedClient
         return outcome;
     }
 
+    /// <summary>True if shipped code makes further clients in this process, whose idle timers stay.</summary>
+    public bool HasFurtherClients { get; set; }
+
     /// <summary>Call it when all calls have ended. It waits until the client should have forgotten them.</summary>
     public async Task CheckLeftoversAsync()
     {
@@ -113,7 +116,7 @@ internal sealed class JudgedClient
             ("bytes of calls", _client.Memory.HeldBytes), ("bytes of proposers", _client.Hosts.Bytes),
 
             // With shards, a client makes further admissions as it goes. Each has a timer for as long as it exists.
-            ("timers", _client.Configuration.Map is null ? Process.Timers - _ownTimers : 0),
+            ("timers", _client.Configuration.Map is null && !HasFurtherClients ? Process.Timers - _ownTimers : 0),
         ];
         foreach (var (what, count) in leftovers.Where(static one => one.Count != 0))
         {

@@ -16,7 +16,7 @@ internal static class ClusterRun
         ("Backups", JobWorkloads.DrawBackups), ("CatchUp", JobWorkloads.DrawCatchUp),
         ("Erasure", JobWorkloads.DrawErasure), ("Jobs", JobWorkloads.DrawJobs), ("Shards", JobWorkloads.DrawShards),
         ("Races", JobWorkloads.DrawRaces), ("Changes", JobWorkloads.DrawChanges), ("Loads", JobWorkloads.DrawLoads),
-        ("Rollback", DrawRollback), ("Rejoins", Caretakers.Draw),
+        ("Rollback", DrawRollback), ("Rejoins", Caretakers.Draw), ("Standbys", Caretakers.DrawSecondPromotion),
     ];
 
     public static string WorkloadOf(long seed) => Workloads[NumberOf(seed)].Name;

@@ -66,6 +66,14 @@ internal static class RejoinMutants
             "A rejoin begins without asking whether a silo still uses the replica (rule R1).",
             new Patch(Job, "await proof.AskSilosAsync(quorum, found, find, stop);", "")),
         new(
+            "unproved-start-counts-as-restart",
+            "A server that cannot show its history serves by its marks, although it could rejoin (rule R8).",
+            new Patch("client/SlotMarks.cs", "when opening.IsUnproved &&", "when opening.Serves &&")),
+    ];
+
+    private static readonly Mutant[] SecondShortcuts =
+    [
+        new(
             "second-standby-lacks-fence",
             "A second standby keeps its rows, although it has not adopted the first one's fence (rule R7).",
             new Patch(Second, "Second.Epoch == Current.Epoch && (", "(")),
@@ -81,12 +89,10 @@ internal static class RejoinMutants
             "second-standby-keeps-incarnation",
             "A second standby keeps its incarnation, so its former primary serves in the new epoch too (rule R7).",
             new Patch(Job, "ClaimOfSecond(Surroundings.NewGuid())", "ClaimOfSecond(second.Found.Incarnation)")),
-        new(
-            "unproved-start-counts-as-restart",
-            "A server that cannot show its history serves by its marks, although it could rejoin (rule R8).",
-            new Patch("client/SlotMarks.cs", "when opening.IsUnproved &&", "when opening.Serves &&")),
     ];
 
-    public static readonly Mutant[] All =
-        [.. Shortcuts.Select(static one => one with { From = ClusterRun.FirstSeedOf("Rejoins") + one.From })];
+    public static readonly Mutant[] All = [.. In("Rejoins", Shortcuts), .. In("Standbys", SecondShortcuts)];
+
+    private static IEnumerable<Mutant> In(string workload, Mutant[] mutants) =>
+        mutants.Select(one => one with { From = ClusterRun.FirstSeedOf(workload) + one.From });
 }

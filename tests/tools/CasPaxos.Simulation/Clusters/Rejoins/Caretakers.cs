@@ -44,25 +44,27 @@ internal sealed class Caretakers(Cluster cluster, RejoinJudge judge, bool hasClo
             ]);
         }
 
-        if (world.Seed % 10 is 6 or 7 && cluster.Servers.Count < 5)
-        {
-            var promotions = new SecondPromotions(cluster, judge);
-            var faults = new ClusterFaults(cluster)
-            {
-                LosesData = false,
-                RefusalRate = world.Random.Pick(0, 0.1, 0.3),
-                IsSuspended = () => promotions.IsFencing,
-            };
-            var caretakers = new Caretakers(cluster, judge, hasClone: false) { IsNeeded = () => promotions.IsFencing };
-            return (cluster, [faults, promotions, caretakers, new Callers(cluster) { PauseMax = 0.6 }]);
-        }
-
         return (cluster,
         [
             new ClusterFaults(cluster) { LosesData = false, RefusalRate = world.Random.Pick(0, 0.1, 0.3) },
             new Promotions(cluster, judge), new Caretakers(cluster, judge, hasClone: false),
             new Callers(cluster), new ShortLives(cluster),
         ]);
+    }
+
+    public static (Cluster, IClusterActor[]) DrawSecondPromotion(ClientWorld world)
+    {
+        var cluster = new Cluster(world, world.Random.Pick(3, 3, 3, 4), hasNodes: false, isNear: true);
+        var judge = new RejoinJudge(cluster);
+        var promotions = new SecondPromotions(cluster, judge);
+        var faults = new ClusterFaults(cluster)
+        {
+            LosesData = false,
+            RefusalRate = world.Random.Pick(0, 0.1, 0.3),
+            IsSuspended = () => promotions.IsFencing,
+        };
+        var caretakers = new Caretakers(cluster, judge, hasClone: false) { IsNeeded = () => promotions.IsFencing };
+        return (cluster, [faults, promotions, caretakers, new Callers(cluster) { PauseMax = 0.6 }]);
     }
 
     public override string ToString() => $"{_count} caretakers{(hasClone ? " reach a clone" : "")}";
@@ -120,6 +122,7 @@ internal sealed class Caretakers(Cluster cluster, RejoinJudge judge, bool hasClo
     private async Task CareAsync(ClusterProcess process)
     {
         using var rejoiner = Open(process);
+        process.Client.HasFurtherClients = true;
         await Task.WhenAll(
             RepeatAsync(process, 1, () => rejoiner.RunAsync(default)),
             RepeatAsync(process, 4, () => rejoiner.RepairAsync(default)));

@@ -46,7 +46,7 @@ internal sealed class Promotions(Cluster cluster, RejoinJudge judge) : IClusterA
 
         // An earlier incarnation waits for an operator.
         past = past.Identity?.Incarnation == server.Disk.Identity!.Incarnation ? past : server.Disk;
-        past = past with { IsOld = past.IsOld || !ReferenceEquals(past, server.Disk) };
+        past = past with { IsOld = past.IsOld || server.HidesHistory || !ReferenceEquals(past, server.Disk) };
         var isPromoted = _random.Chance(0.75);
         cluster.World.Note("fault", $"{server.Name} becomes a {(isPromoted ? "standby" : "snapshot")} of {age} s ago.");
         server.Route = isPromoted && _random.Chance(0.7) ? KeepRunning(server, slot) : null;
