@@ -1,6 +1,7 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Records;
+using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Rejoining;
 using CasPaxos.Registers.Slots;
@@ -72,26 +73,37 @@ internal sealed class ModelRejoin(ServerLink link, Func<SlotFacts> describe) : I
             }),
             cancellationToken);
 
-    public Task FinishAsync(
-        RejoinClaim claim, Configuration fence, Floors floors, CancellationToken cancellationToken) => link.CallAsync(
-        "Finish",
-        () =>
+    /// <summary>The caller gives up on a request that the server defers, which may still take effect.</summary>
+    public async Task FinishAsync(
+        RejoinClaim claim, Configuration fence, Floors floors, CancellationToken cancellationToken)
+    {
+        try
         {
-            Server.Disk = Require(claim) with
-            {
-                Identity = Server.Disk.Identity! with { Configuration = fence },
-                Floors = Server.Disk.Floors.Merge(floors),
-                PutBack = null,
-                Claim = null,
-                IsOld = false,
-                HasKeptRows = SecondPromotion.KeepsRows(claim),
-            };
-            Server.Serves = false;
-        },
-        cancellationToken);
+            await link.CallAsync("Finish", () => Finish(claim, fence, floors), cancellationToken)
+                .WaitAsync(TimeSpan.FromSeconds(1), Surroundings.Clock, cancellationToken);
+        }
+        catch (TimeoutException)
+        {
+            throw new AcceptorUnavailableException($"{Server.Name}: no answer in time.", mayHaveTakenEffect: true);
+        }
+    }
 
     public void Dispose()
     {
+    }
+
+    private void Finish(RejoinClaim claim, Configuration fence, Floors floors)
+    {
+        Server.Disk = Require(claim) with
+        {
+            Identity = Server.Disk.Identity! with { Configuration = fence },
+            Floors = Server.Disk.Floors.Merge(floors),
+            PutBack = null,
+            Claim = null,
+            IsOld = false,
+            HasKeptRows = SecondPromotion.KeepsRows(claim),
+        };
+        Server.Serves = false;
     }
 
     private StoreDisk Require(RejoinClaim claim) =>

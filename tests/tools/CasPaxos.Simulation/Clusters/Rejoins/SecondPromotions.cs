@@ -34,28 +34,26 @@ internal sealed class SecondPromotions(Cluster cluster, RejoinJudge judge) : ICl
     public async Task RunAsync()
     {
         await WaitAsync(1 + _random.NextDouble(), static () => false);
-        Promote(First, First.DiskAt(cluster.World.Now - _random.Pick(0, 0.3, 1)));
-        var returns = _random.Chance(0.2);
-        var lateBy = returns ? 0 : _random.Pick(0, 1, 3, 8) * _random.NextDouble();
-        First.Defer = (what, deliver) => what is "Finish" or "Reconcile" && lateBy > 0 && Delay(deliver, lateBy);
+        Promote(_first, lagMax: 1);
+        var returns = _random.Chance(0.25);
+        List<Action> late = [];
+        First.Defer = returns || _random.Chance(0.2) ? null : (what, deliver) =>
+        {
+            late.AddRange(what == "Finish" ? [deliver] : []);
+            return what == "Finish";
+        };
         await WaitAsync(Cluster.FaultSeconds, () => cluster.Newest.Epoch > 1);
-        await WaitAsync(returns ? 3 : _random.Pick(0, 0.05, 1) * _random.NextDouble(), static () => false);
+        await WaitAsync(returns ? 3 : _random.Pick(0.05, 1, 3) * _random.NextDouble(), static () => false);
         if (returns && First.History.FindLast(static past => past.Disk.Claim is not null).Disk is { } claimed)
         {
             cluster.World.Note("fault", $"{First.Name} becomes a snapshot with its claim.");
             First.Crash(0, claimed);
         }
 
-        var former = Second.Fork("former primary");
-        judge.Watch(former, SecondSlot);
-        var since = cluster.World.Now;
-        var stale = cluster.Processes.Where(_ => _random.Chance(0.2)).Select(static one => one.Name).ToHashSet();
-        Promote(Second, Second.DiskAt(since - (_random.Pick(0, 0.3, 1, 3) * _random.NextDouble())));
-        if (_random.Chance(0.6))
-        {
-            Second.Route = link => link.PooledSince <= since || stale.Contains(link.Process) ? former : null;
-        }
-
+        First.Route = null;
+        First.Defer = null;
+        late.ForEach(deliver => cluster.World.After(PatienceSeconds * _random.NextDouble(), deliver));
+        var former = Promote(SecondSlot, _random.Pick(0, 0.3, 1, 3));
         await WaitAsync(PatienceSeconds, static () => false);
         Second.Route = null;
         if (!await WaitAsync(FenceSecondsMax, () => !IsFencing))
@@ -67,18 +65,24 @@ internal sealed class SecondPromotions(Cluster cluster, RejoinJudge judge) : ICl
         await WaitAsync(Cluster.FaultSeconds, () => cluster.IsCalm);
     }
 
-    private bool Delay(Action deliver, double seconds)
+    /// <returns>The former primary. Open connections may go on leading to it, and so may some names.</returns>
+    private ModelServer Promote(int slot, double lagMax)
     {
-        First.Defer = null;
-        cluster.World.After(seconds, deliver);
-        return true;
-    }
+        var server = cluster.Servers[slot];
+        var former = server.Fork("former primary");
+        judge.Watch(former, slot);
+        var since = cluster.World.Now;
+        var stale = cluster.Processes.Where(_ => _random.Chance(0.1)).Select(static one => one.Name).ToHashSet();
+        if (_random.Chance(0.5))
+        {
+            server.Route = link => link.PooledSince <= since || stale.Contains(link.Process) ? former : null;
+        }
 
-    private void Promote(ModelServer server, StoreDisk past)
-    {
+        var past = server.DiskAt(since - (lagMax * _random.NextDouble()));
         past = past.Identity is { Complete: true } ? past : server.Disk;
         cluster.World.Note("fault", $"{server.Name} becomes a standby in epoch {past.Epoch}.");
         server.Crash(0.2 * _random.NextDouble(), past.Promoted() with { IsOld = true });
+        return former;
     }
 
     private void ReturnIfNeeded(ModelServer former)
