@@ -160,7 +160,7 @@ internal static class ClusterMutants
         new(
             "refill-empties-intact-member",
             "A refill empties a member that was neither promoted nor restored.",
-            new Patch("client/Refill.cs", "return neverServes ?", "return true ?")),
+            new Patch("client/Refill.cs", "return facts.IsSpent ?", "return true ?")),
         new(
             "objection-ignored",
             "A change begins although a silo has answered that it would have no quorum.",

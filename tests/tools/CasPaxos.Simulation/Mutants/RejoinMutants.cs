@@ -68,7 +68,10 @@ internal static class RejoinMutants
         new(
             "unproved-start-counts-as-restart",
             "A server that cannot show its history serves by its marks, although it could rejoin (rule R8).",
-            new Patch("client/SlotMarks.cs", "when opening.IsUnproved &&", "when opening.Serves &&")),
+            new Patch("client/SlotMarks.cs", "when opening.IsUnproved &&", "when opening.Serves &&"))
+        {
+            From = 5,
+        },
     ];
 
     private static readonly Mutant[] SecondShortcuts =
@@ -76,19 +79,31 @@ internal static class RejoinMutants
         new(
             "second-standby-lacks-fence",
             "A second standby keeps its rows, although it has not adopted the first one's fence (rule R7).",
-            new Patch(Second, "Second.Epoch == Current.Epoch && (", "(")),
+            new Patch(Second, "Second.Epoch == Current.Epoch && (", "("))
+        {
+            From = 20,
+        },
         new(
             "first-rejoin-goes-on",
             "After a second promotion, the first rejoin keeps its claim, and may end with its old listing (rule R7).",
-            new Patch(Second, "First.Claim!.Unvoted == Unvoted", "First.Claim!.Formers.Count > 0")),
+            new Patch(Second, "First.Claim!.Unvoted == Unvoted", "First.Claim!.Formers.Count > 0"))
+        {
+            From = 38,
+        },
         new(
             "void-claim-proves-no-vote",
             "A claim of another start counts as proof that the first replica has never voted (rule R7).",
-            new Patch(Second, "First.ValidClaim is", "First.Claim is")),
+            new Patch(Second, "First.ValidClaim is", "First.Claim is"))
+        {
+            From = 110,
+        },
         new(
             "second-standby-keeps-incarnation",
             "A second standby keeps its incarnation, so its former primary serves in the new epoch too (rule R7).",
-            new Patch(Job, "ClaimOfSecond(Surroundings.NewGuid())", "ClaimOfSecond(second.Found.Incarnation)")),
+            new Patch(Job, "ClaimOfSecond(Surroundings.NewGuid())", "ClaimOfSecond(second.Found.Incarnation)"))
+        {
+            From = 36,
+        },
     ];
 
     public static readonly Mutant[] All = [.. In("Rejoins", Shortcuts), .. In("Standbys", SecondShortcuts)];

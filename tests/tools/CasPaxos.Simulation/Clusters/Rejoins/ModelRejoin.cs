@@ -1,7 +1,6 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Reconfiguration;
 using CasPaxos.Records;
-using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Rejoining;
 using CasPaxos.Registers.Slots;

@@ -59,6 +59,11 @@ internal sealed class RejoinJudge
             }
         }
 
+        foreach (var old in _cluster.Servers.Where(static one => one.HidesHistory && one.Serves && one.Disk.IsOld))
+        {
+            _cluster.World.Violate($"{old.Name} has lost commits, and serves although it could have rejoined");
+        }
+
         if (_servers.Where(static one => one is { Serves: true, Disk.PutBack: null })
                 .CountBy(static one => one.Disk.Identity!.Incarnation).Any(static one => one.Value > 1))
         {
