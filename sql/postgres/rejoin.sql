@@ -51,7 +51,8 @@ AS $$
 BEGIN
     SELECT r.accepted_counter, r.accepted_proposer, r.value INTO counter, proposer, value
       FROM caspaxos.register AS r WHERE r.key = p_key;
-    IF p_start <> caspaxos.rejoin_start() THEN
+    -- A dump creates the key after it has loaded the rows.
+    IF p_start <> caspaxos.rejoin_start() OR to_regclass('caspaxos.register_pkey') IS NULL THEN
         RAISE EXCEPTION 'caspaxos: this database has changed since it was examined' USING ERRCODE = 'CP001';
     END IF;
 END

@@ -12,8 +12,6 @@ namespace CasPaxos.AdoNet;
 /// </summary>
 internal sealed class AdoNetRejoin(AdoNetSlotStore store) : IRejoinTables
 {
-    private const string Changed = "it has changed since it was examined.";
-
     private readonly OptimisticReplica _replica = new(TimeProvider.System, AdoNetAcceptor.NewGeneration);
 
     public Task<RejoinCandidate?> ExamineAsync(CancellationToken cancellationToken) => store.ReadAsync(
@@ -22,6 +20,7 @@ internal sealed class AdoNetRejoin(AdoNetSlotStore store) : IRejoinTables
             var (facts, head) = await store.ExamineAsync(session);
             return IRejoinTables.FindSpent(facts) is not { } found ? null : found with
             {
+                IsPromoted = false, // A dump that was loaded in part looks the same (rule R7).
                 Start = session.Server.Start,
                 Claim = head!.State.Claim,
                 Revision = $"{head.Generation} {head.Mark} {session.Server.RowsEstimate}",
@@ -32,13 +31,6 @@ internal sealed class AdoNetRejoin(AdoNetSlotStore store) : IRejoinTables
     public Task<IReadOnlyList<OpeningMark>> RecallAsync(Guid other, CancellationToken cancellationToken) =>
         store.ReadAsync<IReadOnlyList<OpeningMark>>(
             async session => await session.Tables.RecallAsync(other), cancellationToken);
-
-    public Task<AcceptorRow?> ReadAsync(string start, RegisterKey key, CancellationToken cancellationToken) =>
-        store.ReadAsync(
-            async session => session.Server.Start != start
-                ? throw new InvalidDataException(Changed)
-                : (await session.Tables.ReadAsync([key])).Rows is [{ Row: var row }] ? row : null,
-            cancellationToken);
 
     public Task ClaimAsync(Guid held, RejoinClaim claim, CancellationToken cancellationToken) => store.WriteAsync(
         session => _replica.ChangeAsync(session.Tables, head =>
@@ -53,7 +45,7 @@ internal sealed class AdoNetRejoin(AdoNetSlotStore store) : IRejoinTables
                     PutBack = IRejoinTables.Rejoining,
                     Claim = claim,
                 }
-                : throw new InvalidDataException(Changed)),
+                : throw new InvalidDataException("it has changed since it was examined.")),
         cancellationToken);
 
     public Task<ScanPage> ScanAsync(

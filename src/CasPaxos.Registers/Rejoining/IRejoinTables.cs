@@ -33,7 +33,9 @@ internal interface IRejoinTables : IDisposable
     Task<IReadOnlyList<OpeningMark>> RecallAsync(Guid other, CancellationToken cancellationToken);
 
     /// <summary>Returns the row of a register, if the store has this start. Its promise may be missing.</summary>
-    Task<AcceptorRow?> ReadAsync(string start, RegisterKey key, CancellationToken cancellationToken);
+    /// <remarks>Only a store that reports <see cref="RejoinCandidate.IsPromoted"/> is asked.</remarks>
+    Task<AcceptorRow?> ReadAsync(string start, RegisterKey key, CancellationToken cancellationToken) =>
+        throw new NotSupportedException();
 
     /// <summary>Stores a claim, if the store still has an incarnation, has the claim's start, and is spent.</summary>
     Task ClaimAsync(Guid held, RejoinClaim claim, CancellationToken cancellationToken);

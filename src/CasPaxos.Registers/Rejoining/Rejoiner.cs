@@ -216,6 +216,9 @@ internal sealed class Rejoiner(
     private async Task RejoinSecondAsync(SecondPromotion promotion, Spent first, Spent second, CancellationToken stop)
     {
         var current = promotion.Current;
+        await CheckAsync(current, second, promotion.Intact, stop);
+
+        // The other checks need a quorum. This claim changes no row, and at worst makes the first rejoin begin again.
         var renewed = promotion.ClaimOfFirst(Surroundings.NewGuid());
         await ClaimAsync(first, renewed, stop);
 
@@ -241,8 +244,9 @@ internal sealed class Rejoiner(
         OnRejoined?.Invoke(second.Slot, 0);
     }
 
-    private async Task ProveAsync(
-        RegisterClient quorum, Configuration current, Spent database, SlotSet others, CancellationToken stop)
+    /// <summary>Makes those checks of rule R1 that need no quorum.</summary>
+    private async Task<RejoinProof> CheckAsync(
+        Configuration current, Spent database, SlotSet others, CancellationToken stop)
     {
         if (FindOlderSilo() is { } silo)
         {
@@ -251,14 +255,21 @@ internal sealed class Rejoiner(
                 "or run 'caspaxos cluster refill'.");
         }
 
-        var (slot, tables, found) = database;
-        var proof = new RejoinProof(current, open(current), slot);
-        await proof.CheckOthersAsync(others, tables, stop);
+        var proof = new RejoinProof(current, open(current), database.Slot);
+        await proof.CheckOthersAsync(others, database.Tables, stop);
         if (_refusal is { } last && Time.GetElapsedTime(last.At) < AskAgainAfter)
         {
             throw new ClusterException(last.Reason.Message);
         }
 
+        return proof;
+    }
+
+    private async Task ProveAsync(
+        RegisterClient quorum, Configuration current, Spent database, SlotSet others, CancellationToken stop)
+    {
+        var (_, tables, found) = database;
+        var proof = await CheckAsync(current, database, others, stop);
         try
         {
             await proof.AskSilosAsync(quorum, found, find, stop);

@@ -9,7 +9,7 @@ namespace CasPaxos.Rejoining;
 /// </param>
 internal sealed record RejoinCandidate(Guid ClusterId, Guid Incarnation, long Epoch, string Start)
 {
-    /// <summary>True if its server is a promoted standby of the one on which it has served.</summary>
+    /// <summary>True if it is known to be on a promoted standby, and so to have a prefix of the commits.</summary>
     public bool IsPromoted { get; init; }
 
     /// <summary>Why its server must not be written to, such as a read-only standby; null if it may.</summary>

@@ -16,7 +16,9 @@ internal sealed record SecondPromotion(
     public SlotSet Intact => Without(Voters, SecondSlot);
 
     /// <summary>True if the second database may keep its rows, once the first one has its next claim.</summary>
-    public bool IsSafe => RejoinRules.IsPossible(Current, FirstSlot) && HasFirstNeverVoted && HasSecondTheFence
+    /// <remarks>It must not be so heavy that a listing of its rows alone counts as complete.</remarks>
+    public bool IsSafe => RejoinRules.IsPossible(Current, FirstSlot) && RejoinRules.IsPossible(Current, SecondSlot)
+        && HasFirstNeverVoted && HasSecondTheFence
         && Second.ServerProblem is null && Intact.Count > 0 && Intact.ToList().TrueForAll(IsInEveryQuorum);
 
     private SlotSet Voters => RejoinRules.SourcesOf(Current, FirstSlot);

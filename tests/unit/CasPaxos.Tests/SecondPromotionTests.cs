@@ -39,6 +39,10 @@ public sealed class SecondPromotionTests
         Assert.Equal(isSafe, In(Cluster(replicas, epoch: 4)).IsSafe);
 
     [Fact]
+    public void The_second_database_must_not_meet_every_quorum_alone() =>
+        Assert.False(In(Cluster(3, epoch: 4).BeginWeighing([1, 2, 1]).Finish(default)).IsSafe);
+
+    [Fact]
     public void Only_the_second_database_votes_at_once_and_only_in_the_next_epoch()
     {
         var first = With(Safe.First, Safe.ClaimOfFirst(Id(8)));

@@ -59,7 +59,7 @@ public abstract class PromotionCampaign(DatabaseProduct product)
         var before = cluster.Client.Configuration;
         var first = random.Next(3);
         var second = (first + random.Next(1, 3)) % 3;
-        var isFollowed = random.Next(4) == 0;
+        var isFollowed = random.Next(4) == 0 && product == DatabaseProduct.Postgres;
         await cluster.PutAsync("late", "in the standby");
         await Eventually.HoldsAsync(async () => await cluster[first].CountRegistersAsync(Database, "late") == 1);
         await cluster.PromoteAsync(await cluster[first].CopyFilesAsync());

@@ -147,40 +147,6 @@ public abstract class RejoinSuite(DatabaseProduct product)
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task A_second_promotion_after_the_fence_needs_no_operator()
-    {
-        await using var cluster = await StartAsync(product);
-        var before = cluster.Client.Configuration.Incarnations;
-        await cluster[2].Server.KillAsync();
-        await cluster.PutAsync("not in 2", "v");
-        await cluster[2].Server.RestartAsync();
-        await cluster.RejoinedAsync(2, former: Guid.Empty);
-        await cluster[0].PromoteAsync();
-        using var interrupted = cluster.NewRejoiner(static (_, _) => throw new OperationCanceledException());
-        await Assert.ThrowsAsync<OperationCanceledException>(() => RunAsync(interrupted));
-        await new HealingCommands(cluster.Client).SwitchAsync(on: true, by: null, default);
-        var standby = await cluster[1].CopyFilesAsync();
-        await cluster.PutAsync("only in 2", "v");
-        await cluster.PromoteAsync(standby);
-
-        cluster.Switch(1);
-        await cluster[3].Server.KillAsync();
-        using var rejoiner = cluster.NewRejoiner();
-        await RunAsync(rejoiner);
-        await cluster.RejoinedAsync(1, before[1]);
-        await cluster.PutAsync("meanwhile", "v");
-        await RunAsync(rejoiner);
-        await cluster.RejoinedAsync(0, before[0]);
-
-        await cluster[2].Server.KillAsync();
-        Assert.Equal(3, (await cluster.ReadRecordAsync()).Configuration.Epoch);
-        Assert.Equal("v", await cluster.GetAsync("not in 2"));
-        Assert.Equal("v", await cluster.GetAsync("only in 2"));
-        Assert.Equal("v", await cluster.GetAsync("meanwhile"));
-    }
-
-    [Fact]
-    [Trait("Category", "Slow")]
     public async Task A_server_that_hides_its_history_rejoins_after_a_start_unless_the_outage_was_common()
     {
         await using var cluster = await StartAsync(product, isAurora: true);
@@ -347,6 +313,40 @@ public sealed class RejoinOnPostgres() : RejoinSuite(DatabaseProduct.Postgres)
         Assert.Equal(0, await cluster[1].CountAsync(
             "pg_proc WHERE proname LIKE 'rejoin%' AND has_function_privilege('caspaxos_acceptor', oid, 'EXECUTE')",
             Database));
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_second_promotion_after_the_fence_needs_no_operator()
+    {
+        await using var cluster = await StartAsync(DatabaseProduct.Postgres);
+        var before = cluster.Client.Configuration.Incarnations;
+        await cluster[2].Server.KillAsync();
+        await cluster.PutAsync("not in 2", "v");
+        await cluster[2].Server.RestartAsync();
+        await cluster.RejoinedAsync(2, former: Guid.Empty);
+        await cluster[0].PromoteAsync();
+        using var interrupted = cluster.NewRejoiner(static (_, _) => throw new OperationCanceledException());
+        await Assert.ThrowsAsync<OperationCanceledException>(() => RunAsync(interrupted));
+        await new HealingCommands(cluster.Client).SwitchAsync(on: true, by: null, default);
+        var standby = await cluster[1].CopyFilesAsync();
+        await cluster.PutAsync("only in 2", "v");
+        await cluster.PromoteAsync(standby);
+
+        cluster.Switch(1);
+        await cluster[3].Server.KillAsync();
+        using var rejoiner = cluster.NewRejoiner();
+        await RunAsync(rejoiner);
+        await cluster.RejoinedAsync(1, before[1]);
+        await cluster.PutAsync("meanwhile", "v");
+        await RunAsync(rejoiner);
+        await cluster.RejoinedAsync(0, before[0]);
+
+        await cluster[2].Server.KillAsync();
+        Assert.Equal(3, (await cluster.ReadRecordAsync()).Configuration.Epoch);
+        Assert.Equal("v", await cluster.GetAsync("not in 2"));
+        Assert.Equal("v", await cluster.GetAsync("only in 2"));
+        Assert.Equal("v", await cluster.GetAsync("meanwhile"));
     }
 
     /// <summary>Gives a silo the manifest of release 0.8.</summary>
