@@ -34,7 +34,7 @@ internal sealed class PostgresWitness(
         UseAsync(connection => HearAsync(connection, other, mark, cancellationToken), cancellationToken);
 
     public Task<bool> ServesAsync(CancellationToken cancellationToken) => UseAsync(
-        async connection => (await new PostgresMarks(connection, incarnation, cancellationToken).ReadAsync()).Serves,
+        connection => IMarkedStore.ServesAsync(new PostgresMarks(connection, incarnation, cancellationToken)),
         cancellationToken);
 
     public void Dispose()

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using CasPaxos.Acceptors;
 using CasPaxos.Partitions;
 using CasPaxos.Registers.Acceptors;
-using CasPaxos.Rejoining;
 
 namespace CasPaxos.Registers.Slots;
 
@@ -43,6 +42,7 @@ internal sealed class SlotMarks(
     private readonly CancellationTokenSource _end = new();
     private readonly HashSet<Guid> _told = []; // The slots that know the latest mark.
     private readonly MarkFailures _failures = new();
+    private readonly UnprovedStart _unproved = new(incarnation, patience);
     private OpeningMark? _mark;
     private int _news;
     private int _running;
@@ -102,8 +102,9 @@ internal sealed class SlotMarks(
 
             switch (verdict)
             {
-                case OpeningVerdict.Serve when opening.IsUnproved && await CanRejoinAsync(members, answers.Keys):
-                    return Unproved;
+                case OpeningVerdict.Serve
+                    when opening.IsUnproved && await _unproved.MustRejoinAsync(members, others(), answers.Count):
+                    return UnprovedStart.Reason;
                 case OpeningVerdict.Serve:
                     await store.ServeAsync();
                     break;
@@ -185,37 +186,13 @@ internal sealed class SlotMarks(
         "the original data still exists, start the server with the original. Otherwise replace the replica by a new " +
         "member with an empty store.";
 
-    private const string Unproved =
-        "its server was started, and cannot show whether it was promoted. It serves when the silos have let it " +
-        "rejoin. If 'caspaxos cluster auto' shows that this is turned off, run 'caspaxos cluster refill'.";
-
     private static string NameMissing(int votes, Configuration? members) => votes == 1 ? "one more replica has"
         : members?.Halves[0].IsWeighted == true ? $"further replicas with {votes} votes have"
         : $"{votes} more replicas have";
 
     /// <summary>True if a slot has not answered. An answer that this process cannot read is not silence.</summary>
-    private static bool IsSilence(Exception failure) => failure is TimeoutException or OperationCanceledException
+    public static bool IsSilence(Exception failure) => failure is TimeoutException or OperationCanceledException
         or AcceptorUnavailableException { InnerException: not InvalidCastException };
-
-    /// <summary>True if all other members serve. After a common outage, the marks decide (rule R8).</summary>
-    private async Task<bool> CanRejoinAsync(Configuration? members, IEnumerable<Guid> answered)
-    {
-        if (members?.FindSlot(incarnation) is not { } slot || !RejoinRules.IsPossible(members, slot)
-            || Origins.FindUnheard(members, incarnation, answered).Count > 0)
-        {
-            return false;
-        }
-
-        try
-        {
-            var serving = others().Values.Select(static other => other.ServesAsync(CancellationToken.None));
-            return !(await Task.WhenAll(serving).WaitAsync(patience, RunningTime.OfProcess)).Contains(false);
-        }
-        catch (Exception failure) when (IsSilence(failure))
-        {
-            return false;
-        }
-    }
 
     private async Task CarryBrieflyAsync()
     {

@@ -72,6 +72,13 @@ internal static class RejoinMutants
         {
             From = 5,
         },
+        new(
+            "lost-answer-counts-as-outage",
+            "One lost answer of another replica lets the marks decide about an unproved start (rule R8).",
+            new Patch("client/UnprovedStart.cs", ">= OutageAfter", ">= TimeSpan.Zero"))
+        {
+            From = 5,
+        },
     ];
 
     private static readonly Mutant[] SecondShortcuts =

@@ -40,7 +40,9 @@ internal sealed class Caretakers(Cluster cluster, RejoinJudge judge, bool hasClo
             cluster.Servers.ForEach(static server => server.HidesHistory = true);
             return (cluster,
             [
-                new Promotions(cluster, judge), new Caretakers(cluster, judge, hasClone: false), new Callers(cluster),
+                new ClusterFaults(cluster) { IsSuspended = static () => true, RefusalRate = 0.3 },
+                new Promotions(cluster, judge), new Caretakers(cluster, judge, hasClone: false),
+                new Callers(cluster), new ShortLives(cluster),
             ]);
         }
 

@@ -13,8 +13,6 @@ internal sealed class Promotions(Cluster cluster, RejoinJudge judge) : IClusterA
     public async Task RunAsync()
     {
         var next = cluster.World.Now + (4 * _random.NextDouble());
-        var hiding = cluster.Servers.FindAll(static server => server.HidesHistory); // These meet no other faults.
-        hiding.ForEach(static server => server.RefusalRate = 0.3);
         for (; !cluster.IsCalm; await cluster.World.SleepAsync(0.02))
         {
             judge.Judge();
@@ -36,7 +34,6 @@ internal sealed class Promotions(Cluster cluster, RejoinJudge judge) : IClusterA
         }
 
         cluster.Servers.ForEach(static server => server.Route = null);
-        hiding.ForEach(static server => server.RefusalRate = 0);
     }
 
     /// <summary>The marks would decide then, which can lose the writes after the last one.</summary>
