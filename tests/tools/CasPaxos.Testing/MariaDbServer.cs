@@ -14,10 +14,11 @@ public sealed class MariaDbServer : LoggedProcess, ITestServer
     private const string Program = "mariadbd";
     private const string Installer = "mariadb-install-db";
 
-    /// <summary>Where <c>scripts/mysql.sh</c> installs MySQL.</summary>
-    private static readonly string MySqlPrograms = Path.Combine(
-        System.Environment.GetFolderPath(System.Environment.SpecialFolder.UserProfile),
-        ".local/share/caspaxos-mysql/bin");
+    /// <summary>Where <c>scripts/mysql.sh</c> installs MySQL, unless the environment names another one.</summary>
+    private static readonly string MySqlPrograms =
+        System.Environment.GetEnvironmentVariable("CASPAXOS_MYSQL") ?? Path.Combine(
+            System.Environment.GetFolderPath(System.Environment.SpecialFolder.UserProfile),
+            ".local/share/caspaxos-mysql/bin");
 
     private static readonly Lazy<Task<string>> EmptyMariaDb = new(static () => InstallAsync(isMySql: false));
     private static readonly Lazy<Task<string>> EmptyMySql = new(static () => InstallAsync(isMySql: true));
