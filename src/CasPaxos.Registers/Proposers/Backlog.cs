@@ -19,14 +19,14 @@ internal enum Work
 
 /// <summary>What the backlog knows of an operation.</summary>
 /// <param name="Work">What it is for.</param>
-/// <param name="Timeout">Its fixed limit; null for a provider's default.</param>
+/// <param name="Timeout">Its fixed limit, which is never negative; null for a provider's default.</param>
 internal readonly record struct Demand(Work Work, TimeSpan? Timeout)
 {
     public static Demand Of(Operation operation, TimeSpan? timeout) => new(
         operation.IsActivation ? Work.Activation
             : operation.IsSoleWriter && !operation.Change.IsRead ? Work.Write
             : Work.Other,
-        timeout);
+        timeout is { } limit ? Deadline.Longest(limit) : null);
 }
 
 /// <summary>

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using CasPaxos.Changes;
 using CasPaxos.Proposers;
+using CasPaxos.Registers.Proposers;
 using CasPaxos.Testing.Clocks;
 using static CasPaxos.Registers.Tests.RegisterClientTests;
 
@@ -26,6 +27,29 @@ public sealed class AdmissionTests
             : client.PutAsync(Register(i), Bytes("x"))));
 
         Assert.All(outcomes, outcome => Assert.IsType<Outcome.Applied>(outcome));
+    }
+
+    /// <summary>A provider calculates the time that is left for a retry, and its process may have stalled.</summary>
+    [Fact]
+    public void A_timeout_that_is_already_over_does_not_spoil_the_forecast_of_an_overload()
+    {
+        var time = new ManualClock();
+        var backlog = new Backlog(time);
+        var read = RegisterClient.NewOperation(new Change.Read()) with { IsActivation = true };
+        Admission.Seat Add(TimeSpan? timeout)
+        {
+            var demand = Demand.Of(read, timeout);
+            var seat = new Admission.Seat(null!, Register(0)) { Work = demand.Work, Timeout = demand.Timeout };
+            backlog.Add(seat, again: false);
+            time.Advance(TimeSpan.FromMilliseconds(100));
+            return seat;
+        }
+
+        Add(TimeSpan.FromMilliseconds(-1));
+        backlog.TakeNext(reserve: default);
+        var flood = Enumerable.Range(0, 100).Select(_ => Add(timeout: null)).ToList();
+
+        Assert.Same(flood[^1], backlog.TakeNext(reserve: default));
     }
 
     [Fact]
