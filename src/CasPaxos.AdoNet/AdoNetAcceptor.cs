@@ -39,7 +39,7 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
         AdoNetDatabase database, string place, ReplicaIdentity identity, AdoNetLimits limits, SlotServers servers)
     {
         (_place, _identity, _servers, _room) = (place, identity, servers, new(limits.ConnectionsMax));
-        (_pool, _dialect) = (new(database, place, limits), database.Dialect);
+        (_pool, _dialect) = (new(database, place, limits, AdmitAsync), database.Dialect);
         _guard = new(identity.ClusterId, identity.Incarnation, _replica);
         _marks = new(
             identity.Incarnation,
@@ -83,7 +83,8 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
 
         try
         {
-            return await UseAsync(_room, session => AskAsync(session, batch), cancellationToken);
+            var purpose = batch[0].Request is AcceptorRequest.Read ? Purpose.Read : Purpose.Write;
+            return await UseAsync(_room, session => AskAsync(session, batch), cancellationToken, purpose);
         }
         catch (AcceptorUnavailableException failure)
             when (_dialect.IsFull(AdoNetDriver.NumberOf(failure.InnerException)))
@@ -110,7 +111,7 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(request.Limit, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(request.Limit, 10_000);
-        return UseAsync(_scanRoom, ListAsync, cancellationToken);
+        return UseAsync(_scanRoom, ListAsync, cancellationToken, Purpose.Scan);
 
         async Task<ScanPage> ListAsync(ReplicaSession session)
         {
@@ -199,7 +200,7 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
     /// <summary>Does the same for work that has statements of its own.</summary>
     public Task<T> UseSessionAsync<T>(
         Func<ReplicaSession, IReplicaTables, Task<T>> work, CancellationToken cancellationToken) =>
-        UseAsync(_room, session => work(session, _guard.Watch(session)), cancellationToken);
+        UseAsync(_room, session => work(session, _guard.Watch(session)), cancellationToken, Purpose.Read);
 
     /// <exception cref="AcceptorUnavailableException">The replica is no member in this epoch.</exception>
     public void RequireEpoch(StoreState store, long epoch)
@@ -295,7 +296,10 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
     }
 
     private Task<T> UseAsync<T>(
-        SemaphoreSlim room, Func<ReplicaSession, Task<T>> work, CancellationToken cancellationToken) => _pool.UseAsync(
+        SemaphoreSlim room,
+        Func<ReplicaSession, Task<T>> work,
+        CancellationToken cancellationToken,
+        Purpose purpose = Purpose.Upkeep) => _pool.UseAsync(
         room,
         async session =>
         {
@@ -306,10 +310,11 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
 
             return await work(session);
         },
-        cancellationToken);
+        cancellationToken,
+        purpose: purpose);
 
     /// <summary>Lets the replica serve over a new connection, if it is no old copy (rule 5).</summary>
-    private async Task AdmitAsync(ReplicaSession session)
+    private async Task<bool> AdmitAsync(ReplicaSession session)
     {
         if (session.HasIdled)
         {
@@ -322,6 +327,7 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
         var problem = _servers.FindTwin(_identity.Slot, session.Server.Name)
             ?? await _marks.AdmitAsync(new AdoNetMarks(session, _guard, _replica), newest);
         session.Tables.MayHaveWritten = false; // Nothing of the caller's.
-        session.IsAdmitted = problem is null ? true : throw Refuse(problem);
+        session.IsAdmitted = problem is null;
+        return problem is null ? true : throw Refuse(problem);
     }
 }

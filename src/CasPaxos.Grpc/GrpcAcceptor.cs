@@ -186,8 +186,8 @@ public sealed class GrpcAcceptor : IAcceptor, ISnapshotSource, IJournalSource, I
             ask.Calls.Add(batch[i].ToWire());
         }
 
-        var parts = await _peer.AskAsync(
-            new Request { Ask = ask }, _options.BatchTimeout ?? _options.AnswerTimeout, cancellationToken);
+        var timeout = _options.BatchTimeout ?? TimeSpans.Max(_options.AnswerTimeout, _options.PageTimeout);
+        var parts = await _peer.AskAsync(new Request { Ask = ask }, timeout, cancellationToken);
         var replies = new List<AcceptorReply>(batch.Count);
         try
         {

@@ -15,8 +15,8 @@ public sealed record PeerOptions
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// The longest wait for an answer over an open session. Default 1.25 s; 10 ms to 10 min. A call of an acceptor ends
-    /// within the sum of this time and <see cref="ConnectTimeout"/>.
+    /// The longest wait for an answer over an open session. Default 1.25 s; 10 ms to 10 min. Reads and writes of
+    /// registers wait for <see cref="PageTimeout"/> if that is longer, so that a late answer counts.
     /// </summary>
     public TimeSpan AnswerTimeout { get; init; } = TimeSpan.FromSeconds(1.25);
 
@@ -44,8 +44,8 @@ public sealed record PeerOptions
     public bool AllowSharedServer { get; init; }
 
     /// <summary>
-    /// The longest wait for the answers to a batch; null for <see cref="AnswerTimeout"/>. It can be long, because
-    /// <see cref="KeepAlive"/> ends the wait for a node that is dead and not only slow.
+    /// The longest wait for the answers to a batch; null for the longer of <see cref="AnswerTimeout"/> and
+    /// <see cref="PageTimeout"/>. It can be long, because <see cref="KeepAlive"/> ends the wait for a dead node.
     /// </summary>
     internal TimeSpan? BatchTimeout { get; init; }
 

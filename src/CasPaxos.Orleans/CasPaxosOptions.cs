@@ -46,7 +46,7 @@ public sealed class CasPaxosOptions
 
     /// <summary>
     /// Longest silence of an acceptor grain. After it, no new attempt counts on the replica until it answers again. A
-    /// batch fails if the grain answers no probe for as long, or after 10 s. While a quorum answers, this delays no
+    /// batch fails if the grain answers no probe for as long, or after 30 s. While a quorum answers, this delays no
     /// operation. Default 1 s; above 0, at most 1 min.
     /// </summary>
     public TimeSpan AcceptorTimeout { get; set; } = TimeSpan.FromSeconds(1);

@@ -162,7 +162,7 @@ internal static partial class Connections
     /// <summary>The session settings of an acceptor.</summary>
     public static IReadOnlyList<(string Name, string Value)> Session(PostgresAcceptorOptions options)
     {
-        var statement = (long)options.StatementTimeout.TotalMilliseconds;
+        var statement = (long)TimeSpans.Max(options.StatementTimeout, options.LateAnswerMax).TotalMilliseconds;
         return
         [
             ("statement_timeout", $"{statement}"),
@@ -201,7 +201,7 @@ internal static partial class Connections
 
         // An acceptor's connections are the verified ones. It has timeouts of its own and never cancels: see
         // PostgresAcceptor.
-        settings.CommandTimeout = verified ? 0 : WholeSeconds(options.StatementTimeout + options.AnswerGrace);
+        settings.CommandTimeout = verified ? 0 : WholeSeconds(options.Patience);
         settings.IncludeErrorDetail = false; // The detail may quote data.
         settings.PersistSecurityInfo = false;
         settings.SearchPath = null; // It would override the one in the session's options.

@@ -76,7 +76,8 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDiskAcceptor
         var statement = BatchStatement.Of(Identity.Incarnation, batch);
         try
         {
-            return await RunAsync(statement.ToCommand, statement.ReadAsync, cancellationToken);
+            var purpose = batch[0].Request is AcceptorRequest.Read ? Purpose.Read : Purpose.Write;
+            return await RunAsync(statement.ToCommand, statement.ReadAsync, cancellationToken, purpose);
         }
         catch (AcceptorUnavailableException refusal)
             when (batch[0].Request is AcceptorRequest.Erase && PostgresFailures.IsMissingRight(refusal.InnerException))
@@ -129,7 +130,7 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDiskAcceptor
                 connection => ScanStatement.ToCommand(connection, Identity.Incarnation, request, after),
                 reader => ScanStatement.ReadAsync(reader, request),
                 cancellationToken,
-                scans: true);
+                Purpose.Scan);
             if (page.Complete || page.Rows.Count > 0)
             {
                 return page;
@@ -280,19 +281,20 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDiskAcceptor
         Func<NpgsqlConnection, NpgsqlCommand> toCommand,
         Func<NpgsqlDataReader, Task<T>> readAsync,
         CancellationToken cancellationToken,
-        bool scans = false)
+        Purpose purpose = Purpose.Upkeep)
     {
         var sent = false;
         var lane = CurrentLane();
-        var room = scans ? lane.ScanRoom : lane.Room;
+        var room = purpose == Purpose.Scan ? lane.ScanRoom : lane.Room;
         try
         {
-            var connection = await ConnectAsync(lane, room, waitsLong: scans, cancellationToken);
+            var connection = await ConnectAsync(lane, room, purpose, cancellationToken);
             sent = true;
-            var answer = lane.ExecuteAsync(room, connection, toCommand, readAsync);
+            var session = connection.ProcessID;
+            var answer = WatchAsync(lane.Pool, session, lane.ExecuteAsync(room, connection, toCommand, readAsync));
             try
             {
-                var patience = _options.StatementTimeout + _options.AnswerGrace;
+                var patience = purpose == Purpose.Upkeep ? _options.UpkeepMax : Timeout.InfiniteTimeSpan;
                 return await answer.WaitAsync(patience, RunningTime.OfProcess, cancellationToken);
             }
             catch (Exception) when (!answer.IsCompleted)
@@ -309,28 +311,35 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDiskAcceptor
         }
         catch (Exception failure) when (PostgresFailures.IsStorageTrouble(failure))
         {
-            // If nothing was sent, no existing connection was used, so none is suspect.
-            if (sent && PostgresFailures.SpoilsConnections(failure))
-            {
-                _connections.Renew(lane.Pool);
-            }
-
             throw PostgresFailures.Describe(_place, failure, sent);
+        }
+    }
+
+    /// <summary>Goes on after the caller has left, because only the end shows if the connections are good.</summary>
+    private async Task<T> WatchAsync<T>(AcceptorPool pool, int session, Task<T> answer)
+    {
+        try
+        {
+            return await pool.WaitAsync(answer, session);
+        }
+        catch (Exception failure)
+            when (PostgresFailures.IsStorageTrouble(failure) && PostgresFailures.SpoilsConnections(failure))
+        {
+            _connections.Renew(pool);
+            throw;
         }
     }
 
     /// <param name="lane">The connections to use.</param>
     /// <param name="room">The limit of connections in use.</param>
-    /// <param name="waitsLong">
-    /// True to wait for room until the caller cancels; false to wait only until the connection timeout.
-    /// </param>
+    /// <param name="purpose">A scan waits for room until the caller cancels.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
     private async Task<NpgsqlConnection> ConnectAsync(
-        ConnectionLane lane, SemaphoreSlim room, bool waitsLong, CancellationToken cancellationToken)
+        ConnectionLane lane, SemaphoreSlim room, Purpose purpose, CancellationToken cancellationToken)
     {
         ObjectDisposedException.ThrowIf(_disposed != 0, this);
         using var deadline = RunningTime.Limit(Timeout.InfiniteTimeSpan, cancellationToken);
-        if (waitsLong)
+        if (purpose == Purpose.Scan)
         {
             await room.WaitAsync(cancellationToken);
             deadline.CancelAfter(_options.ConnectTimeout);
@@ -343,7 +352,7 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDiskAcceptor
 
         try
         {
-            return await lane.Pool.TakeAsync(deadline.Token);
+            return await lane.Pool.TakeAsync(purpose, deadline.Token, cancellationToken);
         }
         catch
         {

@@ -1,4 +1,5 @@
 using CasPaxos.Registers.Databases;
+using CasPaxos.Registers.Proposers;
 using Npgsql;
 
 namespace CasPaxos.Postgres;
@@ -10,15 +11,16 @@ public sealed record PostgresAcceptorOptions
     public const int ScanConnectionsMax = DatabaseLimits.ScanConnectionsMax;
 
     /// <summary>
-    /// Longest time that the server works on one batch before it rolls the batch back. Default 1 s; 10 ms to 60 s. If
-    /// the server does not answer at all, the caller stops waiting <see cref="AnswerGrace"/> later.
+    /// Time in which the server should finish a batch. It waits for a lock for three quarters of it. After this time
+    /// and <see cref="AnswerGrace"/>, a new connection tests whether the batch is lost. If not, its answer counts for
+    /// 30 s, or for this time if that is longer. Default 1 s; 10 ms to 60 s.
     /// </summary>
     public TimeSpan StatementTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// Longest wait for a connection: for a free one in the pool, or until a new one is open and verified. Default 3 s,
     /// which is enough for TLS and a password at a round trip of 160 ms; 10 ms to 60 s. A longer Timeout in the
-    /// replica's connection string overrides it. A call takes at most the sum of this time and the two others.
+    /// replica's connection string overrides it. A connection that opens later serves the next calls.
     /// </summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(3);
 
@@ -49,6 +51,18 @@ public sealed record PostgresAcceptorOptions
     /// From code only.
     /// </summary>
     public Action<int, NpgsqlDataSourceBuilder>? ConfigureDataSource { get; init; }
+
+    /// <summary>The longest wait for a server that is only slow, unless one of the limits above is longer.</summary>
+    internal TimeSpan LateAnswerMax { get; init; } = LateAnswers.WaitMax;
+
+    /// <summary>After this time, an answer is overdue.</summary>
+    internal TimeSpan Patience => StatementTimeout + AnswerGrace;
+
+    /// <summary>A health check must not give up on a server that providers still wait for.</summary>
+    internal TimeSpan UpkeepMax => TimeSpans.Max(Patience, Deadline.SilenceMax);
+
+    /// <summary>The longest time for which a connection goes on opening.</summary>
+    internal TimeSpan OpeningMax => TimeSpans.Max(ConnectTimeout, LateAnswerMax);
 
     /// <summary>Checks every setting.</summary>
     /// <exception cref="ArgumentException">

@@ -93,7 +93,7 @@ internal static class PostgresFailures
         return $"{what}.";
     }
 
-    private static bool IsTimeout(Exception failure) =>
+    public static bool IsTimeout(Exception failure) =>
         failure is OperationCanceledException or TimeoutException || failure.InnerException is TimeoutException;
 
     /// <summary>Adds what to do, where the server's message does not say it.</summary>

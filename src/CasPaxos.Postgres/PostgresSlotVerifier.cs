@@ -69,7 +69,7 @@ internal sealed class PostgresSlotVerifier(
     public async Task VerifyAsync(NpgsqlConnection connection)
     {
         // Npgsql passes no token to its initializer, so this wait has a timeout of its own.
-        using var deadline = RunningTime.Limit(options.ConnectTimeout);
+        using var deadline = RunningTime.Limit(options.OpeningMax);
         string? problem;
         try
         {

@@ -23,7 +23,7 @@ internal sealed class SharedConnections
     private readonly string _place;
     private readonly PostgresSlotVerifier _verifier;
     private readonly PostgresWitness _witness;
-    private ConnectionPool _pool;
+    private AcceptorPool _pool;
     private int _users;
 
     private SharedConnections(Key key, string place, SlotServers servers)
@@ -46,7 +46,7 @@ internal sealed class SharedConnections
     public WriteProbe WriteProbe { get; } = new(TimeProvider.System);
 
     /// <summary>The current pool.</summary>
-    public ConnectionPool Pool => Volatile.Read(ref _pool);
+    public AcceptorPool Pool => Volatile.Read(ref _pool);
 
     /// <summary>Returns the shared connections of a slot, and creates them for the first user.</summary>
     /// <param name="database">A connection string or a data source.</param>
@@ -109,7 +109,7 @@ internal sealed class SharedConnections
 
     /// <summary>Replaces the pool. Connections that hang would fill the old one, and the others are suspect.</summary>
     /// <param name="suspect">The pool to replace. Nothing happens if another call has replaced it already.</param>
-    public void Renew(ConnectionPool suspect)
+    public void Renew(AcceptorPool suspect)
     {
         if (Pool != suspect)
         {
@@ -128,16 +128,32 @@ internal sealed class SharedConnections
         fresh.Dispose();
     }
 
-    private ConnectionPool Open() =>
-        ConnectionPool.Open(_key.Database, _key.Options, _verifier.VerifyAsync);
+    private AcceptorPool Open() => new(_key.Database, _key.Options, _verifier.VerifyAsync);
 
     private Task<string?> AdmitAsync(
         NpgsqlConnection connection, Configuration? configuration, CancellationToken deadline) =>
         Marks.AdmitAsync(new PostgresMarks(connection, _key.Identity.Incarnation, deadline), configuration);
 
+    /// <summary>It takes a connection twice, so that a batch need not wait for two late answers.</summary>
     private async Task UseStoreAsync(Func<IMarkedStore, Task> use)
     {
-        var (pool, sent) = (Pool, false);
+        var pool = Pool;
+        await UseAsync(pool, connection => use(new PostgresMarks(connection, _key.Identity.Incarnation, default)));
+
+        // A reload changes the settings of open connections too. This runs every second while the slot is written to,
+        // so it also protects a process without health checks. New connections are refused.
+        await UseAsync(pool, async connection =>
+        {
+            if ((await ServerFacts.ReadAsync(connection, CancellationToken.None)).Problem is not null)
+            {
+                Renew(pool);
+            }
+        });
+    }
+
+    private async Task UseAsync(AcceptorPool pool, Func<NpgsqlConnection, Task> step)
+    {
+        var sent = false;
         using var deadline = RunningTime.Limit(_key.Options.ConnectTimeout);
         try
         {
@@ -145,14 +161,7 @@ internal sealed class SharedConnections
             sent = true;
             try
             {
-                await use(new PostgresMarks(connection, _key.Identity.Incarnation, CancellationToken.None));
-
-                // A reload changes the settings of open connections too. This runs every second while the slot is
-                // written to, so it also protects a process without health checks. New connections are refused.
-                if ((await ServerFacts.ReadAsync(connection, CancellationToken.None)).Problem is not null)
-                {
-                    Renew(pool);
-                }
+                await step(connection);
             }
             finally
             {

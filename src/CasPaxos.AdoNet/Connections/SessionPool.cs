@@ -16,19 +16,30 @@ internal sealed class SessionPool : IDisposable
     /// <summary>The same for a connection of the application's pool, which others may need.</summary>
     private static readonly TimeSpan BorrowedIdleMax = TimeSpan.FromSeconds(4);
 
+    /// <summary>The time for an answer that the server has just sent.</summary>
+    private static readonly TimeSpan AnswerGrace = TimeSpan.FromMilliseconds(250);
+
     private readonly Lock _gate = new();
     private readonly List<(ReplicaSession Session, long Since)> _idle = []; // The latest one is at the end.
     private readonly AdoNetDatabase _database;
     private readonly string _place;
     private readonly AdoNetLimits _limits;
     private readonly ConnectionLoans _loans;
+    private readonly LateConnections<Loan> _late;
     private readonly ITimer _trimmer;
     private int _abandoned;
+    private int _isProbing;
     private int _era; // A connection of an earlier era is suspect.
     private bool _isDisposed;
 
-    public SessionPool(AdoNetDatabase database, string place, AdoNetLimits limits)
+    /// <param name="database">The database.</param>
+    /// <param name="place">The replica and its address, for messages.</param>
+    /// <param name="limits">The limits.</param>
+    /// <param name="admitAsync">Readies a connection that has opened late, so that no batch has to do it.</param>
+    public SessionPool(
+        AdoNetDatabase database, string place, AdoNetLimits limits, Func<ReplicaSession, Task<bool>> admitAsync)
     {
+        _late = new(loan => RunAsync(loan, async session => session.IsAdmitted || await admitAsync(session)));
         (_database, _place, _limits) = (database, place, limits);
         _loans = new(failure => database.Dialect.IsCrowded(AdoNetDriver.NumberOf(failure.InnerException)));
         var (idleMax, period) = (database.IsBorrowed ? BorrowedIdleMax : IdleMax, BorrowedIdleMax / 2);
@@ -40,12 +51,14 @@ internal sealed class SessionPool : IDisposable
     /// <param name="work">The work.</param>
     /// <param name="cancellationToken">Stops waiting. What was sent may still take effect.</param>
     /// <param name="onAnyServer">True if the work itself deals with a server that is unsuitable or read-only.</param>
+    /// <param name="purpose">Upkeep does not wait for a late answer.</param>
     /// <exception cref="AcceptorUnavailableException">The work has failed.</exception>
     public async Task<T> UseAsync<T>(
         SemaphoreSlim room,
         Func<ReplicaSession, Task<T>> work,
         CancellationToken cancellationToken,
-        bool onAnyServer = false)
+        bool onAnyServer = false,
+        Purpose purpose = Purpose.Upkeep)
     {
         var patience = _limits.ConnectTimeout + _limits.AnswerTimeout;
         if (!await room.WaitAsync(patience, RunningTime.OfProcess, cancellationToken))
@@ -55,17 +68,22 @@ internal sealed class SessionPool : IDisposable
 
         try
         {
-            var era = Volatile.Read(ref _era);
-            var session = await _loans.TakeAsync<ReplicaSession>(
-                token => new(TakeAsync(token, onAnyServer)), _limits.ConnectTimeout, cancellationToken);
-            try
+            var loan = await BorrowAsync(onAnyServer, purpose, cancellationToken);
+            var answer = RunAsync(loan, work);
+            var longest = purpose == Purpose.Upkeep ? _limits.AnswerTimeout : Timeout.InfiniteTimeSpan;
+            await ((Task)answer).WaitAsync(longest, RunningTime.OfProcess, cancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (answer.IsCompleted)
             {
-                return await RunAsync(session, era, work, cancellationToken);
+                return await answer;
             }
-            finally
-            {
-                _loans.Returned();
-            }
+
+            // The work goes on, because only its end shows whether the connections are good.
+            _ = Detached.Start(() => CountUntilAsync(answer));
+            throw cancellationToken.IsCancellationRequested
+                ? new OperationCanceledException(
+                    $"{_place}: the caller stopped waiting. What was sent may still take effect.", cancellationToken)
+                : AdoNetFailures.Describe(_place, new TimeoutException(), mayHaveTakenEffect: true);
         }
         finally
         {
@@ -75,40 +93,8 @@ internal sealed class SessionPool : IDisposable
 
     /// <summary>Takes a connection out of the pool. The caller disposes it.</summary>
     /// <exception cref="AcceptorUnavailableException">There is none, or the server is unsuitable.</exception>
-    public async Task<ReplicaSession> TakeAsync(CancellationToken cancellationToken, bool onAnyServer = false)
-    {
-        lock (_gate)
-        {
-            if (_idle is [.., var latest])
-            {
-                _idle.RemoveAt(_idle.Count - 1);
-                return latest.Session;
-            }
-
-            if (_isDisposed || _abandoned >= AbandonedMax)
-            {
-                throw new AcceptorUnavailableException(
-                    _isDisposed ? $"{_place}: it is closed." : $"{_place}: {_abandoned} commands have had no answer.",
-                    mayHaveTakenEffect: false);
-            }
-        }
-
-        try
-        {
-            var session = await ReplicaSession.OpenAsync(_database, _limits.ConnectTimeout, cancellationToken);
-            if (!onAnyServer && session.Server.Problem is { } problem)
-            {
-                Close(session);
-                throw new InvalidDataException(problem);
-            }
-
-            return session;
-        }
-        catch (Exception failure) when (IsTrouble(failure, cancellationToken))
-        {
-            throw AdoNetFailures.Describe(_place, failure, mayHaveTakenEffect: false);
-        }
-    }
+    public Task<ReplicaSession> TakeAsync(CancellationToken cancellationToken) =>
+        TakeAsync(_limits.ConnectTimeout, onAnyServer: false, cancellationToken);
 
     /// <summary>Closes the idle connections, and the others when they return. New ones are examined again.</summary>
     public void Renew()
@@ -134,21 +120,79 @@ internal sealed class SessionPool : IDisposable
 
     private static void Close(ReplicaSession session) => _ = Detached.Run(() => session.DisposeAsync().AsTask());
 
-    private async Task<T> RunAsync<T>(
-        ReplicaSession session, int era, Func<ReplicaSession, Task<T>> work, CancellationToken cancellationToken)
+    private async Task<ReplicaSession> TakeAsync(
+        TimeSpan timeout, bool onAnyServer, CancellationToken cancellationToken)
     {
+        lock (_gate)
+        {
+            if (_idle is [.., var latest])
+            {
+                _idle.RemoveAt(_idle.Count - 1);
+                return latest.Session;
+            }
+
+            if (_isDisposed || _abandoned >= AbandonedMax)
+            {
+                throw new AcceptorUnavailableException(
+                    _isDisposed ? $"{_place}: it is closed." : $"{_place}: {_abandoned} commands have had no answer.",
+                    mayHaveTakenEffect: false);
+            }
+        }
+
+        try
+        {
+            var session = await ReplicaSession.OpenAsync(_database, timeout, cancellationToken);
+            if (!onAnyServer && session.Server.Problem is { } problem)
+            {
+                Close(session);
+                throw new InvalidDataException(problem);
+            }
+
+            return session;
+        }
+        catch (Exception failure) when (IsTrouble(failure, cancellationToken))
+        {
+            throw AdoNetFailures.Describe(_place, failure, mayHaveTakenEffect: false);
+        }
+    }
+
+    private async Task<Loan> BorrowAsync(bool onAnyServer, Purpose purpose, CancellationToken cancellationToken)
+    {
+        var era = Volatile.Read(ref _era);
+        var openingMax = TimeSpans.Max(_limits.ConnectTimeout, _limits.LateAnswerMax);
+        using var deadline = RunningTime.Limit(_limits.ConnectTimeout + AnswerGrace, cancellationToken);
+        try
+        {
+            return await _late.TakeAsync(LendAsync, purpose, deadline.Token, cancellationToken);
+        }
+        catch (OperationCanceledException failure) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw AdoNetFailures.Describe(_place, failure, mayHaveTakenEffect: false);
+        }
+
+        async ValueTask<Loan> LendAsync(CancellationToken abort) => new(
+            await _loans.TakeAsync<ReplicaSession>(
+                token => new(TakeAsync(openingMax, onAnyServer, token)), _limits.ConnectTimeout, abort),
+            era);
+    }
+
+    /// <summary>Runs work, and ends the loan of its connection.</summary>
+    private async Task<T> RunAsync<T>(Loan loan, Func<ReplicaSession, Task<T>> work)
+    {
+        var session = loan.Session;
         session.Tables.MayHaveWritten = false;
         var answer = work(session);
         try
         {
-            var result = await answer.WaitAsync(_limits.AnswerTimeout, RunningTime.OfProcess, cancellationToken);
-            GiveBack(session, era);
+            var result = await LateAnswers.WaitAsync(
+                answer, _limits.AnswerTimeout, _limits.LateAnswerMax, () => IsLostAsync(session));
+            GiveBack(loan);
             return result;
         }
         catch (AcceptorUnavailableException)
         {
             // The work has refused its request. Replicas that wait for each other need their connections as witnesses.
-            GiveBack(session, era);
+            GiveBack(loan);
             throw;
         }
         catch (Exception failure)
@@ -156,49 +200,86 @@ internal sealed class SessionPool : IDisposable
             session.Sql.Abandon();
             var mayHaveTakenEffect = !answer.IsCompleted || session.Tables.MayHaveWritten;
             _ = Detached.Start(() => CloseAfterAsync(session, answer));
-            if (failure is OperationCanceledException && cancellationToken.IsCancellationRequested)
-            {
-                throw new OperationCanceledException(
-                    $"{_place}: the caller stopped waiting. What was sent may still take effect.",
-                    failure,
-                    cancellationToken);
-            }
-
-            if (!AdoNetFailures.IsStorageTrouble(failure))
-            {
-                throw;
-            }
-
-            if (!_database.Dialect.IsLockTimeout(AdoNetDriver.NumberOf(failure)))
+            var isTrouble = AdoNetFailures.IsStorageTrouble(failure);
+            if (isTrouble && !_database.Dialect.IsLockTimeout(AdoNetDriver.NumberOf(failure)))
             {
                 Renew(); // The server may have restarted, or its tables or settings have changed.
+            }
+
+            _loans.Returned();
+            if (!isTrouble)
+            {
+                throw;
             }
 
             throw AdoNetFailures.Describe(_place, failure, mayHaveTakenEffect);
         }
     }
 
+    /// <summary>See <see cref="LateAnswers"/>. Work that has begun a further command has had an answer.</summary>
+    private async Task<bool> IsLostAsync(ReplicaSession session)
+    {
+        if (Interlocked.Exchange(ref _isProbing, 1) == 1)
+        {
+            return false; // A slow server gets one further connection at a time.
+        }
+
+        var commands = session.Sql.Commands;
+        var isWorking = Detached.Run(async () =>
+        {
+            await using var connection = await _database.ConnectAsync();
+            return session.Server.IsWorking is { } query
+                && await new SqlConnectionUse(connection, _database.Dialect).QueryAsync(query) is [[_]];
+        });
+        isWorking.IgnoreFailure();
+        await ((Task)isWorking).WaitAsync(_limits.ConnectTimeout, RunningTime.OfProcess)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Volatile.Write(ref _isProbing, 0);
+        var error = AdoNetDriver.NumberOf(isWorking.Exception?.InnerException);
+        if (!isWorking.IsCompleted || (isWorking.IsCompletedSuccessfully && await isWorking)
+            || _database.Dialect.IsCrowded(error) || _database.Dialect.IsRefusal(error))
+        {
+            return false;
+        }
+
+        await Task.Delay(AnswerGrace, RunningTime.OfProcess);
+        return session.Sql.Commands == commands;
+    }
+
     private async Task CloseAfterAsync(ReplicaSession session, Task answer)
+    {
+        await CountUntilAsync(answer);
+        Close(session);
+    }
+
+    private async Task CountUntilAsync(Task answer)
     {
         Interlocked.Increment(ref _abandoned);
         await answer.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Interlocked.Decrement(ref _abandoned);
-        Close(session);
     }
 
-    private void GiveBack(ReplicaSession session, int era)
+    private void GiveBack(Loan loan)
     {
+        var session = loan.Session;
         lock (_gate)
         {
-            if (era == _era && !_isDisposed && session.Server.Problem is null)
+            session.HasIdled = true;
+            if (loan.Era != _era || _isDisposed || session.Server.Problem is not null)
             {
-                session.HasIdled = true;
-                _idle.Add((session, Stopwatch.GetTimestamp()));
+                Close(session);
+            }
+            else if (_late.TryHandOver(loan))
+            {
                 return;
+            }
+            else
+            {
+                _idle.Add((session, Stopwatch.GetTimestamp()));
             }
         }
 
-        Close(session);
+        _loans.Returned();
     }
 
     /// <summary>Closes the connections that are idle for this long, and all but the latest one sooner.</summary>
@@ -214,4 +295,6 @@ internal sealed class SessionPool : IDisposable
             }
         }
     }
+
+    private readonly record struct Loan(ReplicaSession Session, int Era);
 }

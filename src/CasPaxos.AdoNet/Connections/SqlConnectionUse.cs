@@ -21,6 +21,10 @@ internal sealed class SqlConnectionUse(DbConnection connection, SqlDialect diale
 
     private volatile bool _isAbandoned;
     private ServerSignature? _server;
+    private int _commands;
+
+    /// <summary>How many commands have begun. Any thread may read it.</summary>
+    public int Commands => Volatile.Read(ref _commands);
 
     /// <summary>The transaction of a snapshot; null otherwise.</summary>
     public DbTransaction? Transaction { get; set; }
@@ -114,6 +118,7 @@ internal sealed class SqlConnectionUse(DbConnection connection, SqlDialect diale
             throw new TimeoutException();
         }
 
+        Interlocked.Increment(ref _commands);
         var command = connection.CreateCommand();
         command.CommandText = _server is { } server ? $"{dialect.Check(server)}; {sql}" : sql;
         (command.CommandTimeout, command.Transaction) = (CommandSecondsMax, Transaction);

@@ -83,7 +83,7 @@ internal static class MySqlServers
         var query = $"""
             SELECT UNIX_TIMESTAMP();
             {Show("GLOBAL STATUS", ["Uptime", "Innodb_redo_log_enabled"])};
-            SELECT UNIX_TIMESTAMP(), DATABASE(), @@max_allowed_packet, {Hash}, {Run};
+            SELECT UNIX_TIMESTAMP(), DATABASE(), @@max_allowed_packet, {Hash}, {Run}, CONNECTION_ID();
             {Show("GLOBAL VARIABLES", Variables)};
             SELECT table_name, engine, UNIX_TIMESTAMP(create_time), table_rows FROM information_schema.tables
              WHERE table_schema = DATABASE() AND table_name IN ('caspaxos_head', 'caspaxos_mark', 'caspaxos_register')
@@ -109,6 +109,7 @@ internal static class MySqlServers
             name, session[1], lineage, string.Create(CultureInfo.InvariantCulture, $"{name} {started} {created}"))
         {
             Signature = new(ToNumber(session[3]), ToNumber(session[4])),
+            IsWorking = "SELECT 1 FROM information_schema.processlist WHERE command <> 'Sleep' AND id = " + session[5],
             Unsuitable = FindUnsuitable(server, ToNumber(session[2]), tables),
             ReadOnly = server["read_only"] == "OFF" ? null
                 : "the server is read-only, as a standby is. Connect to the primary. Only if this server is the " +

@@ -13,6 +13,11 @@ internal sealed record SqlServerState(string Name, string Database, string Linea
     /// <summary>What each command compares, to notice that these facts no longer hold.</summary>
     public ServerSignature Signature { get; init; }
 
+    /// <summary>
+    /// A query for another connection, which returns a row while this one runs a command; null if a login cannot tell.
+    /// </summary>
+    public string? IsWorking { get; init; }
+
     /// <summary>The setting that rules the server out for a replica, and its remedy; null if there is none.</summary>
     public string? Unsuitable { get; init; }
 

@@ -79,7 +79,10 @@ internal static class DatabaseStores
 
     /// <summary>Returns the limits of a database on ADO.NET, from those that a host has for PostgreSQL.</summary>
     public static AdoNetLimits LimitsOf(PostgresAcceptorOptions limits, AdoNetDatabase database) =>
-        new AdoNetLimits(limits.ConnectTimeout, limits.StatementTimeout, limits.ConnectionsMax).For(database);
+        new AdoNetLimits(limits.ConnectTimeout, limits.StatementTimeout, limits.ConnectionsMax)
+        {
+            LateAnswerMax = limits.LateAnswerMax,
+        }.For(database);
 
     private static AdoNetSlotStore Of(
         string what, Func<AdoNetDatabase> describe, int slot, PostgresAcceptorOptions limits)

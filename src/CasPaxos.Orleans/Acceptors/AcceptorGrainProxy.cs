@@ -2,6 +2,7 @@ using CasPaxos.Acceptors;
 using CasPaxos.Coordination.Watches;
 using CasPaxos.Orleans.Wire;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Databases;
 using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Orleans.Acceptors;
@@ -32,7 +33,7 @@ internal sealed class AcceptorGrainProxy(
     private readonly ResponseTimes _times = new(TimeSpan.FromMilliseconds(250), time ?? RunningTime.OfProcess);
 
     /// <summary>A store that is only slow would get the same requests again if they were given up early.</summary>
-    private readonly TimeSpan _storeTimeout = TimeSpan.FromSeconds(Math.Max(10, timeout.TotalSeconds));
+    private readonly TimeSpan _storeTimeout = TimeSpans.Max(LateAnswers.WaitMax, timeout);
 
     private readonly RemoteDisk _disk = new();
     private readonly LockMemory _locks = new();

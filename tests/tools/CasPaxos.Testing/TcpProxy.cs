@@ -99,6 +99,15 @@ public sealed class TcpProxy : IAsyncDisposable
         }
     }
 
+    /// <summary>Discards all data of the current connections, as a firewall does that has forgotten them.</summary>
+    public void ForgetAll()
+    {
+        foreach (var link in _links.Keys)
+        {
+            link.IsForgotten = true;
+        }
+    }
+
     /// <summary>Closes all connections. New ones are refused by the system, until <see cref="ListenAgain"/>.</summary>
     public void StopListening()
     {
@@ -185,7 +194,7 @@ public sealed class TcpProxy : IAsyncDisposable
             int count;
             while ((count = await from.ReadAsync(buffer)) > 0)
             {
-                var mode = Mode;
+                var mode = link.IsForgotten ? ProxyMode.BlackHole : Mode;
                 if (mode == ProxyMode.CutBeforeReply)
                 {
                     link.StatementSent |= toServer;
@@ -233,6 +242,8 @@ public sealed class TcpProxy : IAsyncDisposable
     private sealed class Link(TcpClient client, TcpClient server)
     {
         public bool StatementSent { get; set; }
+
+        public bool IsForgotten { get; set; }
 
         public void Cut()
         {

@@ -19,6 +19,11 @@ public sealed class ClientTests
         Enumerable.Range(0, 8),
         static next => Assert.Null(ClientRun.Run(ClientRun.FirstSlowAttempts + next).Violation));
 
+    [Fact]
+    public void Late_answers_and_lost_connections_fail_no_write_of_a_grain() => Assert.All(
+        Enumerable.Range(0, 4),
+        static next => Assert.Null(ClientRun.Run(ClientRun.FirstLateAnswers + next).Violation));
+
     [Theory]
     [InlineData(0)]
     [InlineData(1)]

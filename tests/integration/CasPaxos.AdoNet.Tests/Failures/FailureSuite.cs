@@ -22,6 +22,7 @@ public abstract class FailureSuite(FailingServers servers) : IAsyncLifetime
         StatementTimeout = TimeSpan.FromSeconds(5),
         ConnectTimeout = TimeSpan.FromSeconds(5),
         AnswerGrace = TimeSpan.FromSeconds(4),
+        LateAnswerMax = TimeSpan.Zero,
         ConnectionsMax = 2,
     };
 

@@ -17,6 +17,7 @@ internal static class Budget
         (Feature.Client, Duels.FirstSeed, 40),
         (Feature.Client, ChainWriters.FirstSeed, 2.5),
         (Feature.Client, ClientRun.FirstSlowAttempts, 0.5),
+        (Feature.Client, ClientRun.FirstLateAnswers, 2),
         .. ListClusterWorkloads().Select(static first => (Feature.Client, first, 0.9)),
         (Feature.Coordination, 0, 25),
         (Feature.Logs, 0, 25),

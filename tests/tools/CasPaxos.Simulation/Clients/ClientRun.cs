@@ -9,6 +9,9 @@ internal static class ClientRun
     /// <summary>The seeds from here to the next range have <see cref="WorkloadKind.SlowAttempts"/>.</summary>
     public const long FirstSlowAttempts = 900_000_000;
 
+    /// <summary>The seeds from here to the next range have <see cref="WorkloadKind.LateAnswers"/>.</summary>
+    public const long FirstLateAnswers = 950_000_000;
+
     /// <summary>From this seed on, the loads have the size of a real silo. Such a seed takes seconds.</summary>
     public const long FirstFullSize = 1_000_000_000;
 
@@ -23,7 +26,8 @@ internal static class ClientRun
     {
         >= ChainWriters.FirstSeed and < Duels.FirstSeed => WorkloadKind.Chains,
         >= Duels.FirstSeed and < FirstSlowAttempts => WorkloadKind.Duels,
-        >= FirstSlowAttempts and < FirstFullSize => WorkloadKind.SlowAttempts,
+        >= FirstSlowAttempts and < FirstLateAnswers => WorkloadKind.SlowAttempts,
+        >= FirstLateAnswers and < FirstFullSize => WorkloadKind.LateAnswers,
         _ => Kinds[(ulong)seed % (ulong)Kinds.Length],
     };
 

@@ -39,6 +39,12 @@ internal sealed class LoadJudge(ClientWorld world, Mix mix, List<SiloCall> calls
         }
 
         var ofGrains = _failed.FindAll(static call => call.IsOfGrain);
+        if (mix.Kind == WorkloadKind.LateAnswers)
+        {
+            Object(ofGrains, "although each answer has come within 4 s, or a new connection at once");
+            return;
+        }
+
         if (mix.Kind is not (WorkloadKind.Overload or WorkloadKind.RandomMix))
         {
             Object(ofGrains, $"in the workload {mix.Kind}, which the stores can serve");

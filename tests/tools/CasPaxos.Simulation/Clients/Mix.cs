@@ -14,6 +14,7 @@ internal enum WorkloadKind
     SlowAttempts,
     Chains,
     Duels,
+    LateAnswers,
 }
 
 /// <summary>The load of one silo, and what happens to it. Times are in seconds, and rates in calls a second.</summary>
@@ -49,7 +50,13 @@ internal sealed record Mix(WorkloadKind Kind, StoreCosts Costs, int AttemptsMax)
     /// <summary>The writes of active grains that come at random times.</summary>
     public double WriteRate { get; init; }
 
-    /// <summary>All replicas answer 600 ms late.</summary>
+    /// <summary>By how much all replicas answer late in a spell.</summary>
+    public double Lateness { get; init; } = 0.6;
+
+    /// <summary>The times at which the network forgets all connections.</summary>
+    public double[] Losses { get; init; } = [];
+
+    /// <summary>All replicas answer late.</summary>
     public (double At, double Seconds)[] Spells { get; init; } = [];
 
     /// <summary>All disks do nothing.</summary>
@@ -107,6 +114,16 @@ internal sealed record Mix(WorkloadKind Kind, StoreCosts Costs, int AttemptsMax)
                 Writes = random.Pick(0, 1),
                 BusyWriters = random.Between(2, 8),
                 Phases = [(60, 8), (30, 100)], // The first one lets admission learn how long attempts take.
+            },
+            WorkloadKind.LateAnswers => database with
+            {
+                AttemptsMax = 1024,
+                HasGrains = random.Chance(0.5),
+                Phases = [(60, 0)],
+                WriteRate = 5,
+                Lateness = Any(1.3, 4),
+                Spells = [(Any(1, 3), Any(10, 25))],
+                Losses = [Any(45, 50)],
             },
             _ => DrawOnCapacity(slowDisk, random, scale, seed, Any),
         };

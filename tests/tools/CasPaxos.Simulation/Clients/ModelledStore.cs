@@ -34,6 +34,9 @@ internal sealed class ModelledStore(ClientWorld world, int slot, StoreCosts cost
     /// <summary>By how many seconds its answers are late.</summary>
     public double AnswerDelay { get; set; }
 
+    /// <summary>True until a client has noticed that its connection leads nowhere.</summary>
+    public bool IsConnectionLost { get; set; }
+
     /// <summary>The share of batches that the network loses, repeats, or delivers after their failure.</summary>
     public double FaultRate { get; set; }
 

@@ -119,8 +119,13 @@ internal sealed class SiloLoad
     {
         foreach (var (at, seconds) in _mix.Spells)
         {
-            At(at, "The replicas answer late.", () => Array.ForEach(_stores, static one => one.AnswerDelay = 0.6));
+            At(at, "The replicas answer late.", () => Array.ForEach(_stores, one => one.AnswerDelay = _mix.Lateness));
             At(at + seconds, "The spell ends.", () => Array.ForEach(_stores, static one => one.AnswerDelay = 0));
+        }
+
+        foreach (var at in _mix.Losses)
+        {
+            At(at, "Connections are lost.", () => Array.ForEach(_stores, static one => one.IsConnectionLost = true));
         }
 
         foreach (var (at, seconds) in _mix.Stalls)

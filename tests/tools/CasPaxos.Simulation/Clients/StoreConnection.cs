@@ -1,6 +1,7 @@
 using CasPaxos.Acceptors;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Databases;
 using Answer = System.Threading.Tasks.TaskCompletionSource<
     System.Collections.Generic.IReadOnlyList<CasPaxos.Acceptors.AcceptorReply>>;
 
@@ -12,6 +13,9 @@ internal sealed class StoreConnection(
 {
     /// <summary>After so many seconds, a transport gives up on a lost message.</summary>
     private const double TimeoutSeconds = 1;
+
+    /// <summary>That of a replica in PostgreSQL.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1.25);
 
     private enum Fault
     {
@@ -29,7 +33,36 @@ internal sealed class StoreConnection(
     private double OneWay => store.Costs.Trip * (0.475 + (0.05 * world.Random.NextDouble()));
 
     public Task<IReadOnlyList<AcceptorReply>> AskAsync(
-        IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken)
+        IReadOnlyList<AcceptorCall> batch, CancellationToken cancellationToken) =>
+        store.IsConnectionLost || store.AnswerDelay > Patience.TotalSeconds ? AskLateAsync(batch) : Send(batch);
+
+    public Task<ScanPage> ScanAsync(ScanRequest request, CancellationToken cancellationToken) =>
+        throw new NotSupportedException("Listings are not simulated.");
+
+    /// <summary>Waits as the stores in databases do. A new connection takes four round trips to tell.</summary>
+    private async Task<IReadOnlyList<AcceptorReply>> AskLateAsync(IReadOnlyList<AcceptorCall> batch)
+    {
+        var isLost = store.IsConnectionLost;
+        try
+        {
+            return await LateAnswers.WaitAsync(
+                isLost ? new Answer().Task : Send(batch),
+                Patience,
+                LateAnswers.WaitMax,
+                async () =>
+                {
+                    await world.SleepAsync(4 * (store.Costs.Trip + store.AnswerDelay));
+                    return isLost;
+                });
+        }
+        catch (TimeoutException)
+        {
+            store.IsConnectionLost = false;
+            throw new AcceptorUnavailableException("No answer in time.", mayHaveTakenEffect: true);
+        }
+    }
+
+    private Task<IReadOnlyList<AcceptorReply>> Send(IReadOnlyList<AcceptorCall> batch)
     {
         CheckLimits(batch);
         var answer = new Answer();
@@ -57,9 +90,6 @@ internal sealed class StoreConnection(
 
         return answer.Task;
     }
-
-    public Task<ScanPage> ScanAsync(ScanRequest request, CancellationToken cancellationToken) =>
-        throw new NotSupportedException("Listings are not simulated.");
 
     private void CheckLimits(IReadOnlyList<AcceptorCall> batch)
     {

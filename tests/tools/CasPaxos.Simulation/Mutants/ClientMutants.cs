@@ -16,6 +16,20 @@ internal static class ClientMutants
             From = 21,
         },
         new(
+            "late-answer-is-dropped",
+            "A database's answer no longer counts once it is overdue, although its caller still waits (rule 11).",
+            new Patch("client/LateAnswers.cs", "&& longest > patience", "&& false"))
+        {
+            From = Clients.ClientRun.FirstLateAnswers,
+        },
+        new(
+            "lost-connection-is-awaited",
+            "A batch waits for a connection that a new one has shown to be lost (rule 11).",
+            new Patch("client/LateAnswers.cs", "!isLost.IsCompleted || await isLost", "!isLost.IsCompleted"))
+        {
+            From = Clients.ClientRun.FirstLateAnswers,
+        },
+        new(
             "burst-is-refused",
             "The calls of grains are refused at once if too many of them wait for memory.",
             new Patch(Client, "!isPatient && operation.OfStorage is null", "true"))
