@@ -72,10 +72,11 @@ internal static class InitCommand
         SiloHostOptions host, CasPaxosOptions registers, bool resume, CancellationToken cancellationToken)
     {
         var connectionStrings = ConnectionStrings(registers);
+        var init = new ClusterInit(PrepareQuorum: null, AcceptQuorum: null, resume, registers.AllowSharedServer);
         if (host.ClusteringDatabases.Count > 0)
         {
             Console.WriteLine("Databases of the membership:");
-            await InitializeAsync([.. host.ClusteringDatabases], registers, resume, cancellationToken);
+            await InitializeAsync([.. host.ClusteringDatabases], init, cancellationToken);
         }
 
         if (!string.IsNullOrWhiteSpace(host.ClusteringConnectionString))
@@ -90,19 +91,18 @@ internal static class InitCommand
             return;
         }
 
-        await InitializeAsync(connectionStrings, registers, resume, cancellationToken);
+        var offer = new ChangeLogOffer(static warning => Console.WriteLine($"Warning: {warning}"), cancellationToken);
+        init = init with { OfferChangeLogAsync = offer.MakeAsync };
+        await InitializeAsync(connectionStrings, init, cancellationToken);
     }
 
     private static async Task InitializeAsync(
-        IReadOnlyList<string> connectionStrings,
-        CasPaxosOptions registers,
-        bool resume,
-        CancellationToken cancellationToken)
+        IReadOnlyList<string> connectionStrings, ClusterInit init, CancellationToken cancellationToken)
     {
         var limits = new PostgresInitOptions().Limits;
         var (made, warnings) = await ClusterSlots.InitializeAsync(
             [.. connectionStrings.Select((text, slot) => DatabaseStores.Of(text, slot, limits))],
-            new ClusterInit(PrepareQuorum: null, AcceptQuorum: null, resume, registers.AllowSharedServer),
+            init,
             cancellationToken);
         Tell(made, warnings);
     }

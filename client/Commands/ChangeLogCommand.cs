@@ -1,4 +1,5 @@
 using System.CommandLine;
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers.ChangeLogs;
 using CasPaxos.Registers.Membership;
 
@@ -18,8 +19,9 @@ internal static class ChangeLogCommand
     public static Command Create() => CommandLineProgram.Of(
         "change-log",
         "Turns the change log of each replica in PostgreSQL, MariaDB or MySQL on or off. With it, a continuous " +
-        "backup has a restore point each minute, and views read only what has changed. It slows writes. Needs the " +
-        "login of the owner in --direct. Exit code 9 if a replica needs attention.",
+        "backup has a restore point each minute, and views read only what has changed. It slows writes. An init " +
+        "and a restore turn it on if they can. Needs the login of the owner in --direct; for MariaDB and MySQL, " +
+        "prefer that of an administrator. Exit code 9 if a replica needs attention.",
         RunAsync,
         Switch);
 
@@ -30,8 +32,24 @@ internal static class ChangeLogCommand
         if (ClusterLogs.ArePossible(service.Client) && await logs.ExtendAsync(joined, context.Token) is { } log)
         {
             context.Printer.Note(log.State == ChangeLogState.On
-                ? $"Replica {log.Slot} has a change log, like the others."
+                ? $"Replica {log.Slot} has a change log, like the others. {log.Warning}".TrimEnd()
                 : $"Warning: replica {log.Slot} has no change log yet. Run '{ClusterLogs.Command} on'. {log.Problem}");
+        }
+    }
+
+    public static ChangeLogOffer OfferOf(CommandContext context) =>
+        new(warning => context.Printer.Note($"Warning: {warning}"), context.Token);
+
+    /// <summary>Gives a restored cluster its logs, where product and rights allow it.</summary>
+    public static async Task OfferAsync(CommandContext context, DirectService service)
+    {
+        foreach (var log in await new ClusterLogs(service.Client, TimeSpan.FromSeconds(5)).ReadAsync(context.Token))
+        {
+            using var member = log.State == ChangeLogState.On ? null : service.FindMember(log.Address ?? "");
+            if (member is not null)
+            {
+                await OfferOf(context).MakeAsync(member.Store, service.Client.Configuration, log.Slot);
+            }
         }
     }
 
@@ -60,6 +78,11 @@ internal static class ChangeLogCommand
             throw new CommandFailedException(
                 ExitCodes.Interrupted,
                 $"Interrupted. The logs of some replicas may be {wanted} already. To continue, repeat the command.");
+        }
+
+        foreach (var warning in logs.Select(static log => log.Warning).OfType<string>())
+        {
+            context.Printer.Note($"Warning: {warning}");
         }
 
         var isIncomplete = logs.Any(static log => log.State == ChangeLogState.Incomplete);

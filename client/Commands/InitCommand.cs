@@ -44,7 +44,7 @@ internal static class InitCommand
     public static Command Create() => CommandLineProgram.Of(
         "init",
         "Makes a new cluster from running, empty nodes or databases, once. Name all of them with --direct. Refused " +
-        "if one of them already belongs to a cluster.",
+        "if one of them already belongs to a cluster. It turns the change log of databases on.",
         RunAsync,
         Resume,
         Wait,
@@ -94,6 +94,7 @@ internal static class InitCommand
             Weights = WeightOptions.Parse(context.Get(WeightOptions.OfInit)),
             AcceptRisk = context.Get(AcceptRisk),
             ShowLosses = losses => context.Printer.Note(string.Join('\n', LossTable.Lines(losses))),
+            OfferChangeLogAsync = ChangeLogCommand.OfferOf(context).MakeAsync,
         };
         var (made, warnings) = await MakeAsync(context, settings, init, seconds, $" with {Resume.Name}");
         var exitCode = context.Finish(

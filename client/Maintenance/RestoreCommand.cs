@@ -114,6 +114,11 @@ internal static class RestoreCommand
         }
 
         FileImport.ListWarnings(summary).ToList().ForEach(context.Printer.Note);
+        if (isRestore && !options.DryRun)
+        {
+            await ChangeLogCommand.OfferAsync(context, service); // Only now, because it would slow the restore.
+        }
+
         return Report(context, summary);
     }
 

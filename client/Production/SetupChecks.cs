@@ -1,3 +1,4 @@
+using CasPaxos.Registers.ChangeLogs;
 using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Client.Production;
@@ -44,7 +45,8 @@ internal static class SetupChecks
         {
             return Finding.Fail(
                 $"The connections to these databases on other machines do not demand TLS: {addresses}.",
-                "Set 'SSL Mode=VerifyFull' in their connection strings, or 'Encrypt=True' for SQL Server. If the " +
+                "Set 'SSL Mode=VerifyFull' in their connection strings, or 'Encrypt=True' for SQL Server. For the " +
+                "certificate that MariaDB makes by itself, add 'DeferCertificateValidation=true'. If the " +
                 "network encrypts by itself, add --skip tls.");
         }
 
@@ -80,6 +82,11 @@ internal static class SetupChecks
         if (problem is not null)
         {
             return Finding.Fail(problem, $"Look at the silos' log events 2783 to 2788, and at {Page}.");
+        }
+
+        if (facts.Setups.Select(static setup => setup.ChangeLogProblem).OfType<string>().FirstOrDefault() is { } log)
+        {
+            return Finding.Fail(log, $"Run '{ClusterLogs.Command} on' as the owner of the databases.");
         }
 
         if (facts.UnknownSetups is { } unknown)

@@ -303,12 +303,20 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
         room,
         async session =>
         {
-            if (!session.IsAdmitted)
+            try
             {
-                await AdmitAsync(session);
-            }
+                if (!session.IsAdmitted)
+                {
+                    await AdmitAsync(session);
+                }
 
-            return await work(session);
+                return await work(session);
+            }
+            catch (Exception failure) when (_dialect is MySqlDialect && MySqlChangeLog.MayBeCause(failure))
+            {
+                await MySqlChangeLog.DetachIfBrokenAsync(session.Sql);
+                throw;
+            }
         },
         cancellationToken,
         purpose: purpose);

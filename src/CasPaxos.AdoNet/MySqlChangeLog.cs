@@ -1,5 +1,6 @@
 using System.Data.Common;
 using System.Globalization;
+using System.Security.Cryptography;
 using CasPaxos.ChangeLogs;
 using CasPaxos.Registers.ChangeLogs;
 using CasPaxos.Registers.Databases;
@@ -14,7 +15,11 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
         "The change log needs a login with the rights CREATE, DROP and TRIGGER in the database, besides those of a " +
         "silo.";
 
+    /// <summary>Nobody can log in as it, so nobody drops it when a person leaves or a password is rotated.</summary>
+    private const string Account = "caspaxos_log";
+
     private const int NoColumn = 1054;
+    private const int SyntaxError = 1064;
     private const int TableDenied = 1142;
     private const int TableMissing = 1146;
     private const int LockTimeout = 1205;
@@ -32,10 +37,11 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
     /// <summary>It locks the head alone, and changes nothing. Each writer locks it before its first entry.</summary>
     private const string Fence = "UPDATE caspaxos_head SET mark = mark WHERE id = 1";
 
+    private const string Lock = "CONCAT('caspaxos_change ', CRC32(DATABASE()))";
+
     /// <summary>The lock keeps one command from dropping the table under the new triggers of another.</summary>
-    private const string Examine = """
-        SELECT GET_LOCK(CONCAT('caspaxos_change ', MD5(DATABASE())), 0),
-               @@log_bin AND @@GLOBAL.binlog_format = 'STATEMENT';
+    private const string Examine = $"""
+        SELECT GET_LOCK({Lock}, 0), @@log_bin AND @@GLOBAL.binlog_format = 'STATEMENT';
         SELECT table_comment FROM information_schema.tables
          WHERE table_schema = DATABASE() AND table_name = 'caspaxos_change'
         """;
@@ -43,45 +49,53 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
     private static readonly string[] Triggers = ["insert", "update", "delete"];
 
     /// <inheritdoc cref="IChangeLogStore.ResetChangeLogAsync"/>
-    public static async Task ResetAsync(ReplicaSession session, string place, Guid incarnation, bool isWanted)
+    public static Task ResetAsync(ReplicaSession session, string place, Guid incarnation, bool isWanted) =>
+        ResetAsync(session, place, incarnation, isWanted, mayUseLogin: true);
+
+    /// <summary>Creates a log that nobody has asked for. It refuses one whose triggers would need this login.</summary>
+    public static Task OfferAsync(ReplicaSession session, string place, Guid incarnation) =>
+        session.Dialect is MySqlDialect
+            ? ResetAsync(session, place, incarnation, isWanted: true, mayUseLogin: false)
+            : throw new ClusterException($"{place}: {session.Dialect.Product} can have no change log.");
+
+    /// <summary>True for the failures of a write whose triggers may be unable to run.</summary>
+    public static bool MayBeCause(Exception failure) =>
+        AdoNetDriver.NumberOf(failure) is DefinerMissing or TableMissing or TableDenied;
+
+    /// <summary>
+    /// Drops triggers that have lost their definer, its rights or their table, if the login may. They fail every write,
+    /// and without them the log only counts as off. Does not throw.
+    /// </summary>
+    public static async Task DetachIfBrokenAsync(SqlConnectionUse sql)
     {
-        if ((await session.Tables.FindHeadAsync())?.State.Store.Incarnation != incarnation)
-        {
-            throw new ClusterException($"{place} holds another replica now. Repeat the command.");
-        }
+        await DetachAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-        var found = await session.Sql.QueryAsync(Examine);
-        var refusal = found[0][0][0] != "1" ? "another command changes its log. Repeat this one after it."
-            : found[1] is [[var comment]] && comment != ClusterLogs.Label
-                ? "its table caspaxos_change is no change log of this release, so it stays. Use the release that " +
-                    "has created it, or rename it."
-            : isWanted && found[0][0][1] == "1"
-                ? "binlog_format is STATEMENT, with which a standby would number the entries differently. Set it to " +
-                    "ROW or MIXED."
-            : null;
-        if (refusal is not null)
+        async Task DetachAsync()
         {
-            throw new ClusterException($"{place}: {refusal}");
-        }
+            await sql.ExecuteAsync("ROLLBACK"); // What follows would commit the rest of the failed work.
+            try
+            {
+                await RollBackAsync(sql, Look);
+            }
+            catch (DbException failure) when (MayBeCause(failure))
+            {
+                if (AdoNetDriver.NumberOf(failure) == TableDenied)
+                {
+                    // It runs no trigger, so it fails only if the right is one of this login.
+                    await RollBackAsync(sql, "UPDATE caspaxos_change SET ballot = ballot WHERE id = 0");
+                }
 
-        try
-        {
-            // Writes wait behind DDL that waits, so it gives up soon.
-            await session.Sql.ExecuteAsync("SET SESSION lock_wait_timeout = 1");
-            await DropAsync(session.Sql);
-            await (isWanted ? CreateAsync(session.Sql) : Task.CompletedTask);
-        }
-        catch (DbException failure) when (AdoNetDriver.NumberOf(failure) is LockTimeout)
-        {
-            throw new ClusterException($"{place}: {IChangeLogStore.InUse}", mayPass: true);
-        }
-        catch (DbException failure) when (AdoNetDriver.NumberOf(failure) is NeedsSuper)
-        {
-            throw new ClusterException(
-                $"{place}: {DatabaseFailures.Causes(failure)}. With a binary log, triggers need a login with the " +
-                "right SUPER, or: SET GLOBAL log_bin_trust_function_creators = 1.");
+                await DropTriggersAsync(sql);
+            }
         }
     }
+
+    /// <summary>Returns the remedy for a write that has failed because of the log; otherwise an empty text.</summary>
+    public static string Advise(Exception failure) => AdoNetDriver.NumberOf(failure) is var error
+        && (error == DefinerMissing
+            || (error == TableDenied && failure.Message.Contains($"'{Account}'", StringComparison.Ordinal)))
+        ? $" The triggers of the change log need that account. Run '{ClusterLogs.Command} off', and then 'on'."
+        : "";
 
     public Task<ChangeLogView> LookAsync(long epoch, CancellationToken cancellationToken) => acceptor.UseSessionAsync(
         async (session, tables) =>
@@ -104,6 +118,10 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
             acceptor.RequireEpoch(head.Store, epoch);
             return rows is [[['1', ' ', ..] triggers, var last]]
                 ? new($"{head.Opening} {triggers}", long.Parse(last, CultureInfo.InvariantCulture))
+                {
+                    IsOutdated = triggers.Count(' ') == 1,
+                    NeedsLogin = !triggers.EndsWith(" account", StringComparison.Ordinal),
+                }
                 : new ChangeLogView(History: null, Last: 0);
         },
         cancellationToken);
@@ -126,6 +144,66 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
             },
             cancellationToken);
 
+    private static async Task ResetAsync(
+        ReplicaSession session, string place, Guid incarnation, bool isWanted, bool mayUseLogin)
+    {
+        if ((await session.Tables.FindHeadAsync())?.State.Store.Incarnation != incarnation)
+        {
+            throw new ClusterException($"{place} holds another replica now. Repeat the command.");
+        }
+
+        try
+        {
+            await ReplaceAsync(session, place, isWanted, mayUseLogin);
+        }
+        finally
+        {
+            // The connection may return to a pool of the application.
+            Task release = session.Sql.ExecuteAsync($"DO RELEASE_LOCK({Lock})");
+            await release.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private static async Task ReplaceAsync(ReplicaSession session, string place, bool isWanted, bool mayUseLogin)
+    {
+        var found = await session.Sql.QueryAsync(Examine);
+        var refusal = found[0][0][0] != "1" ? "another command changes its log. Repeat this one after it."
+            : found[1] is [[var comment]] && comment != ClusterLogs.Label
+                ? "its table caspaxos_change is no change log of this release, so it stays. Use the release that " +
+                    "has created it, or rename it."
+            : isWanted && found[0][0][1] == "1"
+                ? "binlog_format is STATEMENT, with which a standby would number the entries differently. Set it to " +
+                    "ROW or MIXED."
+            : null;
+        if (refusal is not null)
+        {
+            throw new ClusterException($"{place}: {refusal}");
+        }
+
+        try
+        {
+            // Writes wait behind DDL that waits, so it gives up soon.
+            await session.Sql.ExecuteAsync("SET SESSION lock_wait_timeout = 1");
+            await DropAsync(session.Sql);
+            if (isWanted && await TryCreateWithAccountAsync(session.Sql) is { } denied)
+            {
+                await (mayUseLogin ? CreateAsync(session.Sql, withAccount: false) : throw new ClusterException(
+                    $"{place}: {DatabaseFailures.Causes(denied)}. The log's triggers need the account {Account} as " +
+                    "their definer, or a dropped login could stop writes. An administrator's login can create it."));
+            }
+        }
+        catch (DbException failure) when (AdoNetDriver.NumberOf(failure) is LockTimeout)
+        {
+            throw new ClusterException($"{place}: {IChangeLogStore.InUse}", mayPass: true);
+        }
+        catch (DbException failure) when (AdoNetDriver.NumberOf(failure) is NeedsSuper)
+        {
+            throw new ClusterException(
+                $"{place}: {DatabaseFailures.Causes(failure)}. With a binary log, triggers need a login with the " +
+                "right SUPER, or: SET GLOBAL log_bin_trust_function_creators = 1.");
+        }
+    }
+
     /// <summary>Runs statements in one command, and rolls them back.</summary>
     /// <remarks>A binary log in the format MIXED records each committed update, even one that changes no row.</remarks>
     private static async Task<List<List<string[]>>> RollBackAsync(SqlConnectionUse sql, string statements)
@@ -145,6 +223,12 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
     /// <remarks>The triggers go first, because writes would fail without the table.</remarks>
     private static async Task DropAsync(SqlConnectionUse sql)
     {
+        await DropTriggersAsync(sql);
+        await sql.ExecuteAsync("DROP TABLE IF EXISTS caspaxos_change");
+    }
+
+    private static async Task DropTriggersAsync(SqlConnectionUse sql)
+    {
         foreach (var trigger in Triggers)
         {
             try
@@ -156,22 +240,59 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
                 // With IF EXISTS, a server may pass over a trigger that the login may not drop.
             }
         }
-
-        await sql.ExecuteAsync("DROP TABLE IF EXISTS caspaxos_change");
     }
 
-    private static async Task CreateAsync(SqlConnectionUse sql)
+    /// <returns>The server's refusal, after which there is no log; null for success.</returns>
+    private static async Task<DbException?> TryCreateWithAccountAsync(SqlConnectionUse sql)
+    {
+        try
+        {
+            await CreateAsync(sql, withAccount: true);
+            return null;
+        }
+        catch (DbException denied) when (AdoNetDriver.NumberOf(denied) is not (0 or LockTimeout or NeedsSuper))
+        {
+            return denied;
+        }
+    }
+
+    /// <summary>Nobody knows the password. It has each kind of character that a server's policy may demand.</summary>
+    private static string CreateAccount() => $"""
+        CREATE USER IF NOT EXISTS {Account} IDENTIFIED BY 'aA1-{RandomNumberGenerator.GetHexString(28)}' ACCOUNT LOCK;
+        GRANT SELECT, TRIGGER ON caspaxos_register TO {Account};
+        GRANT SELECT, INSERT, UPDATE, DELETE, TRIGGER ON caspaxos_change TO {Account}
+        """;
+
+    /// <summary>Before MariaDB 10.6 and MySQL 8, a writer that trims waits for the commit of another one.</summary>
+    private static async Task<bool> CanSkipAsync(SqlConnectionUse sql)
+    {
+        try
+        {
+            await sql.QueryAsync("SELECT id FROM caspaxos_head WHERE id = 0 FOR UPDATE SKIP LOCKED");
+            return true;
+        }
+        catch (DbException unknown) when (AdoNetDriver.NumberOf(unknown) == SyntaxError)
+        {
+            return false;
+        }
+    }
+
+    private static async Task CreateAsync(SqlConnectionUse sql, bool withAccount)
     {
         using var script = new StreamReader(
             typeof(MySqlChangeLog).Assembly.GetManifestResourceStream("sql/change-log/mysql.sql")!);
         var lines = (await script.ReadToEndAsync()).Split('\n').Select(static line => line.Split("--")[0]);
         var statements = string.Join('\n', lines)
+            .Replace("SKIP LOCKED", await CanSkipAsync(sql) ? "SKIP LOCKED" : "", StringComparison.Ordinal)
             .Split("//", StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        var create = withAccount ? $"CREATE DEFINER = {Account} TRIGGER" : "CREATE TRIGGER";
         try
         {
-            foreach (var statement in statements.Skip(1)) // The first one names the delimiter.
+            // The first one names the delimiter. The account can get its rights only when the table exists.
+            await sql.ExecuteAsync(withAccount ? $"{statements[1]}; {CreateAccount()}" : statements[1]);
+            foreach (var statement in statements.Skip(2))
             {
-                await sql.ExecuteAsync(statement);
+                await sql.ExecuteAsync(statement.Replace("CREATE TRIGGER", create, StringComparison.Ordinal));
             }
         }
         catch (DbException)

@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Slots;
 using CasPaxos.Postgres;
 using CasPaxos.Registers.Slots;
@@ -55,9 +56,11 @@ public static partial class CasPaxosStorageInit
         services.GetService<IInitStores>()?.Validate();
         var limits = Limits(options.Timeout) with { ConfigureDataSource = silo.ConfigureDataSource };
         var stores = SlotStoreFactory.Find(services, silo, limits, options.Timeout);
-        var init = new ClusterInit(
-            options.PrepareQuorum, options.AcceptQuorum, options.Resume, silo.AllowSharedServer);
         var logger = services.GetRequiredService<ILoggerFactory>().CreateLogger(typeof(CasPaxosStorageInit));
+        var init = new ClusterInit(options.PrepareQuorum, options.AcceptQuorum, options.Resume, silo.AllowSharedServer)
+        {
+            OfferChangeLogAsync = new ChangeLogOffer(text => LogNoChangeLog(logger, text), cancellationToken).MakeAsync,
+        };
 
         // Many providers connect when their silo starts. This silo cannot start before its slots are initialised, so
         // start the providers here.
@@ -119,6 +122,9 @@ public static partial class CasPaxosStorageInit
 
     [LoggerMessage(2661, LogLevel.Information, "The init waits. {Reason}")]
     private static partial void LogWaits(ILogger logger, string reason);
+
+    [LoggerMessage(2662, LogLevel.Warning, "The init could not turn a change log on. {Warning}")]
+    private static partial void LogNoChangeLog(ILogger logger, string warning);
 }
 
 /// <summary>Chooses how an init reaches the slots. It is a service only on silos that use a cluster of nodes.</summary>

@@ -1,5 +1,6 @@
 using CasPaxos.ChangeLogs;
 using CasPaxos.Registers.ChangeLogs;
+using CasPaxos.Registers.Databases;
 using CasPaxos.Registers.Slots;
 using Npgsql;
 using static CasPaxos.Postgres.AcceptorSchema;
@@ -14,7 +15,9 @@ internal sealed class PostgresChangeLog(PostgresAcceptor acceptor) : IChangeTabl
         SELECT obj_description(n.oid, 'pg_namespace') IS NOT DISTINCT FROM '{ClusterLogs.Label}'
                AND has_schema_privilege(n.oid, 'USAGE')
                AND EXISTS (SELECT FROM pg_class AS c WHERE c.relnamespace = n.oid AND c.relname = 'change')
-               AND EXISTS (SELECT FROM pg_proc AS p WHERE p.pronamespace = n.oid AND p.proname = 'look')
+               AND EXISTS (SELECT FROM pg_proc AS p WHERE p.pronamespace = n.oid AND p.proname = 'look'),
+               EXISTS (SELECT FROM pg_proc AS p WHERE p.pronamespace = n.oid AND p.proname = 'note'
+                          AND obj_description(p.oid, 'pg_proc') IS NULL)
           FROM pg_namespace AS n WHERE n.nspname = 'caspaxos_log'
         """;
 
@@ -72,15 +75,15 @@ internal sealed class PostgresChangeLog(PostgresAcceptor acceptor) : IChangeTabl
     }
 
     public async Task<ChangeLogView> LookAsync(long epoch, CancellationToken cancellationToken) =>
-        await QueryAsync(Presence, [], static row => row.GetBoolean(0), cancellationToken) switch
+        await QueryAsync(Presence, [], static row => (row.GetBoolean(0), row.GetBoolean(1)), cancellationToken) switch
         {
             [] => ChangeLogView.Off,
-            [false] => new(History: null, Last: 0),
-            _ => (await QueryAsync(
+            [(false, _), ..] => new(History: null, Last: 0),
+            [(_, var isOutdated), ..] => (await QueryAsync(
                 "SELECT * FROM caspaxos_log.look($1, $2)",
                 [acceptor.Identity.Incarnation, epoch],
                 static row => new ChangeLogView(row.IsDBNull(0) ? null : row.GetString(0), row.GetInt64(1)),
-                cancellationToken))[0],
+                cancellationToken))[0] with { IsOutdated = isOutdated },
         };
 
     public Task FenceAsync(CancellationToken cancellationToken) => QueryAsync(
@@ -112,5 +115,6 @@ internal sealed class PostgresChangeLog(PostgresAcceptor acceptor) : IChangeTabl
 
             return rows;
         },
-        stop);
+        stop,
+        Purpose.Read);
 }

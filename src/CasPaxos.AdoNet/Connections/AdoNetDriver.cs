@@ -30,6 +30,12 @@ internal sealed record AdoNetDriver(string Invariant, string Package, string Fac
     /// <summary>The keyword that keeps a connection out of the caller's transaction.</summary>
     public string EnlistKeyword => Dialect is MySqlDialect ? "AutoEnlist" : "Enlist";
 
+    /// <summary>How to trust a server's certificate. The one that MariaDB makes by itself is in no file.</summary>
+    public string CertificateRemedy => $"set '{Dialect.AuthorityKeyword}'" + (Package == "MySqlConnector"
+        ? ". If the server is MariaDB 11.4 or later and was given no certificate, set " +
+            "'DeferCertificateValidation=true' instead, which verifies the server by the login's password"
+        : "");
+
     /// <summary>Finds a driver by its invariant name, or by the name of its package.</summary>
     /// <exception cref="ArgumentException">The name is unknown. The message completes a sentence.</exception>
     public static AdoNetDriver Find(string invariant) =>

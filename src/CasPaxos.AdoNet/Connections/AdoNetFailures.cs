@@ -22,7 +22,7 @@ internal static class AdoNetFailures
 
     /// <summary>The messages of a failure and of its causes, with advice that fits its driver.</summary>
     public static string Causes(Exception failure) => AdoNetDriver.Find(failure.GetType()) is { } driver
-        ? DatabaseFailures.Causes(failure, driver.Dialect.AuthorityKeyword)
+        ? DatabaseFailures.Causes(failure, driver.CertificateRemedy)
         : DatabaseFailures.Causes(failure);
 
     /// <param name="place">The replica and its address.</param>
@@ -40,7 +40,7 @@ internal static class AdoNetFailures
                 _ when AdoNetDriver.NumberOf(failure) is NoAccess or CannotOpen =>
                     $"{place}: {Causes(failure)}. Check that the database exists, and that the " +
                     "login may use it.",
-                _ => $"{place}: {Causes(failure)}.",
+                _ => $"{place}: {Causes(failure)}.{MySqlChangeLog.Advise(failure)}",
             },
             mayHaveTakenEffect,
             failure);

@@ -33,6 +33,9 @@ internal sealed record SiloSetup
     /// <summary>Why the backups lack data or have no key or a doubtful one; null if they do not.</summary>
     public string? BackupProblem { get; init; }
 
+    /// <summary>Why the continuous backup needs its databases' change logs turned on; null if it does not.</summary>
+    public string? ChangeLogProblem { get; init; }
+
     /// <summary>Its settings that other silos must have too.</summary>
     public IReadOnlyList<SharedSetting>? Shared { get; init; }
 

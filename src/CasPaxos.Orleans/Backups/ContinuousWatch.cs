@@ -58,6 +58,9 @@ internal sealed class ContinuousWatch(ContinuousSettings settings, IServiceProvi
         }
     }
 
+    /// <summary>True if too few replicas have a journal or a change log for restore points between the bases.</summary>
+    public bool HasOnlyBases => _seen?.Record.Chain.OnlyBases == true;
+
     public void Show(ContinuousRecord record)
     {
         _seen = _seen is { } seen && seen.Record.Chain.Newest == record.Chain.Newest

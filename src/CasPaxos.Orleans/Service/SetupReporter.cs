@@ -4,6 +4,7 @@ using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Overviews;
 using CasPaxos.Orleans.Validation;
+using CasPaxos.Registers.ChangeLogs;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 
@@ -40,6 +41,7 @@ internal sealed class SetupReporter(
                 .. options.Value.BackupFolder is null ? [] : new[] { ViewOf(scheduled.Health) },
             ],
             BackupProblem = coverage.Gap ?? (settings.MakesBackups ? FindKeyProblem() : null),
+            ChangeLogProblem = FindChangeLogProblem(),
             PlainDatabases = ListPlainDatabases(),
             Shared = shared.List(),
         },
@@ -64,6 +66,21 @@ internal sealed class SetupReporter(
             .SelectMany(static host => host is { IsOpen: true } ? host.View.Slots : [])
             .Where(static slot => slot?.LacksTls() == true).Select(static slot => slot!.Address!).Distinct(),
     ];
+
+    private string? FindChangeLogProblem()
+    {
+        if (services.GetService<RegisterHost>() is not { IsOpen: true })
+        {
+            return null;
+        }
+
+        var registers = services.GetRequiredService<SiloRegisters>().Client;
+        return continuous.HasOnlyBases && ClusterLogs.ArePossible(registers)
+            ? "Too few replicas have a change log, so the continuous backup has only one restore point each " +
+                $"{settings.Chain.FullInterval:c}."
+            : ClusterLogs.FindOutdated(registers) is { } slot ? $"Replica {slot}: {ClusterLogs.Outdated}"
+            : null;
+    }
 
     private string? FindKeyProblem()
     {

@@ -36,14 +36,20 @@ internal interface IChangeTable
 internal sealed class ChangeLog(IChangeTable table, int pageSize = 4000) : IJournal
 {
     private volatile bool _wasOn;
+    private long _outdatedAt;
 
     /// <summary>What the last answer has shown. An outage does not change it.</summary>
     public bool WasOn => _wasOn;
+
+    /// <summary>True if the last answer has shown an outdated log, and is recent. The reader may have moved.</summary>
+    public bool WasOutdated => Volatile.Read(ref _outdatedAt) is not 0 and var at
+        && Surroundings.Clock.GetElapsedTime(at) < TimeSpan.FromMinutes(2);
 
     public async Task<ChangeLogView> LookAsync(long epoch, CancellationToken cancellationToken)
     {
         var view = await table.LookAsync(epoch, cancellationToken);
         _wasOn = view.History is not null;
+        Volatile.Write(ref _outdatedAt, view.IsOutdated ? Surroundings.Clock.GetTimestamp() : 0);
         return view;
     }
 

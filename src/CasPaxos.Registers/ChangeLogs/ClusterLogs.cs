@@ -1,3 +1,4 @@
+using CasPaxos.ChangeLogs;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Membership;
@@ -5,7 +6,7 @@ using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Registers.ChangeLogs;
 
-/// <summary>A database whose owner can add a change log. Silos never do, because they run no DDL.</summary>
+/// <summary>A database whose owner can add a change log. Silos never do, because they create nothing.</summary>
 internal interface IChangeLogStore
 {
     const string InUse = "a backup or another long transaction uses its tables. Repeat the command after it.";
@@ -36,7 +37,21 @@ internal enum ChangeLogState
 /// <param name="Address">Its store.</param>
 /// <param name="State">Its state.</param>
 /// <param name="Problem">Why the state is not known, or not the wanted one; null if it is.</param>
-internal sealed record ReplicaLog(int Slot, string? Address, ChangeLogState State, string? Problem = null);
+internal sealed record ReplicaLog(int Slot, string? Address, ChangeLogState State, string? Problem = null)
+{
+    /// <summary>What was seen of a log that is on; otherwise null.</summary>
+    public ChangeLogView? View { get; init; }
+
+    /// <summary>How a log that is on can harm writes, and the remedy; null if it cannot.</summary>
+    public string? Warning => View switch
+    {
+        { IsOutdated: true } => $"Replica {Slot}: {ClusterLogs.Outdated}",
+        { NeedsLogin: true } =>
+            $"Replica {Slot}: its triggers need the login that has turned the log on. If that is dropped, writes " +
+            "fail unless the silos have the right TRIGGER. To avoid this, turn the log off and on as an administrator.",
+        _ => null,
+    };
+}
 
 /// <summary>Shows the change logs of a cluster's replicas, and turns them on and off.</summary>
 /// <param name="registers">The cluster.</param>
@@ -45,6 +60,10 @@ internal sealed class ClusterLogs(RegisterClient registers, TimeSpan patience)
 {
     /// <summary>The command that messages name.</summary>
     public const string Command = "caspaxos cluster change-log";
+
+    public const string Outdated =
+        "its change log is of release 0.8, and slows writes while a backup or a long transaction runs. To renew it, " +
+        $"run '{Command} on'.";
 
     /// <summary>The format of the tables and triggers in <c>sql/change-log</c>.</summary>
     public const int Format = 1;
@@ -62,13 +81,21 @@ internal sealed class ClusterLogs(RegisterClient registers, TimeSpan patience)
     public static bool ArePossible(RegisterClient registers) => registers.Configuration is var now
         && now.All.ToList().Exists(slot => new CutSlot(registers, now, slot).Log is not null);
 
+    /// <summary>Returns a replica whose log this process has last seen outdated; null if there is none.</summary>
+    public static int? FindOutdated(RegisterClient registers)
+    {
+        var now = registers.Configuration;
+        return now.All.ToList().Select(slot => new CutSlot(registers, now, slot))
+            .FirstOrDefault(static member => member.Log?.WasOutdated == true)?.Slot;
+    }
+
     public Task<ReplicaLog[]> ReadAsync(CancellationToken stop)
     {
         var configuration = registers.Configuration;
         return Task.WhenAll(configuration.All.ToList().Select(slot => ReadAsync(configuration, slot, stop)));
     }
 
-    /// <summary>Turns the logs on or off. A log that is on keeps its entries.</summary>
+    /// <summary>Turns the logs on or off. A log that is on keeps its entries, unless it is outdated.</summary>
     /// <remarks>One replica at a time, because its writes wait for the DDL while the others form a quorum.</remarks>
     /// <param name="isWanted">True to turn them on.</param>
     /// <param name="findStore">Returns the store at an address, with the owner's login; null if there is none.</param>
@@ -91,11 +118,21 @@ internal sealed class ClusterLogs(RegisterClient registers, TimeSpan patience)
     public async Task<ReplicaLog?> ExtendAsync(NewMember joined, CancellationToken stop)
     {
         var (configuration, logs) = (registers.Configuration, await ReadAsync(stop));
-        return Array.Exists(logs, static log => log.State == ChangeLogState.On)
-            && Array.Find(logs, log => log.Address == joined.Address) is { State: not ChangeLogState.Unsupported } own
-            && configuration.All.Contains(own.Slot)
-            ? await SetAsync(configuration, own.Slot, isWanted: true, joined, stop)
-            : null;
+        if (!Array.Exists(logs, static log => log.State == ChangeLogState.On)
+            || Array.Find(logs, log => log.Address == joined.Address) is not { } own
+            || own.State == ChangeLogState.Unsupported || !configuration.All.Contains(own.Slot))
+        {
+            return null;
+        }
+
+        // A log may need a login only if somebody has chosen that for this cluster.
+        var made = await SetAsync(configuration, own.Slot, isWanted: true, joined, stop);
+        return made.View is { NeedsLogin: true } && !Array.Exists(logs, static log => log.View is { NeedsLogin: true })
+            ? await SetAsync(configuration, own.Slot, isWanted: false, joined, stop) with
+            {
+                Problem = "Use the login of an administrator, as for the other replicas.",
+            }
+            : made;
     }
 
     private async Task<ReplicaLog> ReadAsync(Configuration configuration, int slot, CancellationToken stop)
@@ -104,11 +141,12 @@ internal sealed class ClusterLogs(RegisterClient registers, TimeSpan patience)
         var state = member.Failure is CutException { Problem: CutProblem.TooFewStores }
             ? ChangeLogState.Unknown
             : ChangeLogState.Unsupported;
+        ChangeLogView? view = null;
         if (member.Log is { } log)
         {
             state = ChangeLogState.Unknown;
             await member.TryAsync(
-                async (_, token) => state = await log.LookAsync(configuration.Epoch, token) switch
+                async (_, token) => state = (view = await log.LookAsync(configuration.Epoch, token)) switch
                 {
                     { History: not null } => ChangeLogState.On,
                     { Exists: true } => ChangeLogState.Incomplete,
@@ -120,7 +158,10 @@ internal sealed class ClusterLogs(RegisterClient registers, TimeSpan patience)
         }
 
         var problem = state == ChangeLogState.Unknown ? member.Failure?.Message : null;
-        return new(slot, configuration.Members[slot].Address, state, problem);
+        return new(slot, configuration.Members[slot].Address, state, problem)
+        {
+            View = state == ChangeLogState.On ? view : null,
+        };
     }
 
     private async Task<ReplicaLog> SetAsync(
@@ -129,7 +170,7 @@ internal sealed class ClusterLogs(RegisterClient registers, TimeSpan patience)
         // A replica that does not serve can still lose its log. So can one whose log this login does not see.
         var found = await ReadAsync(configuration, slot, stop);
         if (found.State == ChangeLogState.Unsupported || store is null
-            || (isWanted && found.State is ChangeLogState.On or ChangeLogState.Unknown))
+            || (isWanted && (found.State == ChangeLogState.Unknown || found.View is { IsOutdated: false })))
         {
             return found;
         }

@@ -15,7 +15,7 @@ internal static partial class ConnectionKeywords
         "MinimumPoolSize", "MinPoolSize", "MultipleActiveResultSets", "Multiplexing", "OldGuids", "Pooling", "Port",
         "SearchPath", "Server", "SslCa", "SslMode", "Timeout", "TreatTinyAsBoolean", "Trusted_Connection",
         "TrustServerCertificate", "UseAffectedRows", "User", "UserId", "Username",
-        "WriteCoalescingBufferThresholdBytes",
+        "DeferCertificateValidation", "WriteCoalescingBufferThresholdBytes",
     };
 
     /// <summary>True for what the drivers throw if they cannot read a connection string.</summary>

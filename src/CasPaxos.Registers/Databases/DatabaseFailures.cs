@@ -22,8 +22,8 @@ internal static class DatabaseFailures
     /// not connect, and neither it nor the causes quote a password.
     /// </summary>
     /// <param name="failure">What was thrown.</param>
-    /// <param name="authorityKeyword">How the driver's connection string names a trusted certificate.</param>
-    public static string Causes(Exception failure, string authorityKeyword = "Root Certificate")
+    /// <param name="certificateRemedy">How the driver's connection string names a trusted certificate.</param>
+    public static string Causes(Exception failure, string certificateRemedy = "set 'Root Certificate'")
     {
         List<string> messages = [];
         for (var each = failure; each is not null; each = each.InnerException)
@@ -43,7 +43,7 @@ internal static class DatabaseFailures
             AuthenticationException refusal
                 when refusal.Message.Contains("remote certificate", StringComparison.Ordinal) =>
                 "; the server's certificate has expired, lacks the server's name, or is from no trusted authority: " +
-                $"set '{authorityKeyword}'",
+                certificateRemedy,
             _ => "",
         };
     }

@@ -14,6 +14,8 @@ internal sealed class NewMember(ISlotStore store, SlotServers servers) : IDispos
     private bool _isRefill;
     private string _name = "The new member";
 
+    public ISlotStore Store => store;
+
     /// <summary>See <see cref="Member.Address"/>.</summary>
     public string Address => store.Address;
 

@@ -31,6 +31,9 @@ internal sealed record ClusterInit(int? PrepareQuorum, int? AcceptQuorum, bool R
     /// <summary>Gets the losses that each team with weights will survive, before anything is written.</summary>
     public Action<Losses>? ShowLosses { get; init; }
 
+    /// <summary>Gives the store of a slot its change log; null to leave the logs off.</summary>
+    public Func<ISlotStore, Configuration, int, Task>? OfferChangeLogAsync { get; init; }
+
     public Remedies Remedies { get; init; } = Remedies.InCode;
 }
 
@@ -67,6 +70,12 @@ internal static class ClusterSlots
         {
             var identity = StoredIdentity.OfFirst(configuration, slot.Slot);
             await StepAsync(() => stores[slot.Slot].CreateAsync(identity, cancellationToken), init, cancellationToken);
+        }
+
+        // Before any replica serves, so that no backup uses the tables, and a resumed init does it too.
+        foreach (var slot in slots.Where(static slot => slot.Identity?.Complete != true))
+        {
+            await (init.OfferChangeLogAsync?.Invoke(stores[slot.Slot], configuration, slot.Slot) ?? Task.CompletedTask);
         }
 
         foreach (var store in stores)

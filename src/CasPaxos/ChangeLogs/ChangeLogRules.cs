@@ -16,6 +16,12 @@ internal sealed record ChangeLogView(string? History, long Last)
 
     /// <summary>True if the database has a table of changes, even if nothing fills it.</summary>
     public bool Exists { get; private init; } = true;
+
+    /// <summary>True if its triggers are of release 0.8, whose trims slow writes under an old snapshot.</summary>
+    public bool IsOutdated { get; init; }
+
+    /// <summary>True if its triggers need the login that has created them.</summary>
+    public bool NeedsLogin { get; init; }
 }
 
 /// <summary>Decides whether the change log of a database names every change after a position (rule 54).</summary>

@@ -61,6 +61,8 @@ public sealed class DatabaseApplicationTests : IDisposable
         Assert.Contains(_log.Messages, text => text.Contains($"{file} is damaged"));
         Assert.DoesNotContain(_log.Ids, id => id is 2800 or 2801);
         var registers = host.Services.GetRequiredService<Orleans.Service.SiloRegisters>().Client;
+        var setup = host.Services.GetRequiredService<Orleans.Service.SetupReporter>();
+        await Eventually.HoldsAsync(() => Task.FromResult(setup.Describe().ChangeLogProblem is not null));
         var retention = await BackupRetention.ReadAsync(registers, default);
         Assert.Equal(9, (retention!.Until!.Value - DateTimeOffset.UtcNow).TotalDays, tolerance: 0.1);
         await host.StopAsync();

@@ -38,6 +38,7 @@ public sealed class ProductionCheckTests
         Assert.Equal("Settings Fail", Judge(Facts(Good with { Relaxed = ["AllowSharedServer"] })));
         Assert.Equal("Backup Fail", Judge(Facts(Good with { Backups = [] })));
         Assert.Equal("Backup Fail", Judge(Facts(Good with { BackupProblem = "The key is a title." })));
+        Assert.Equal("Backup Fail", Judge(Facts(Good with { ChangeLogProblem = "It is off." })));
         Assert.Equal("Backup Fail", Judge(Facts(Good with { Backups = [Good.Backups[0] with { Verified = null }] })));
         Assert.Equal(
             "Backup Fail", Judge(Facts(Good with { Backups = [Good.Backups[0] with { NeedsAttention = true }] })));

@@ -1,6 +1,7 @@
 using CasPaxos.Increments;
 using CasPaxos.Registers.Backups;
 using CasPaxos.Testing;
+using CasPaxos.Testing.Databases;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using static CasPaxos.Client.Tests.ReplicaServers;
@@ -47,6 +48,34 @@ public abstract class ChangeLogCommandSuite(DatabaseProduct product) : IAsyncLif
         Assert.Equal(1, (await cluster.RunAsync([.. Log, "yes"])).ExitCode);
         await cluster.SucceedAsync([.. Log, "off"]);
         Assert.Equal("off off off", await StatesAsync(cluster));
+    }
+
+    [Fact]
+    public async Task An_init_turns_the_log_on_and_succeeds_with_a_warning_if_it_cannot()
+    {
+        Skip.For(DatabaseAdmin.SkipReasonOf(product));
+        var server = _scope.AddServer(await DatabaseAdmin.StartAsync(product));
+        await server.QueryAsync("CREATE DATABASE allowed");
+        await server.QueryAsync("CREATE DATABASE denied");
+        await server.CreateLoginAsync("owner", "secret");
+        await server.QueryAsync(
+            product == DatabaseProduct.Postgres
+                ? "CREATE SCHEMA caspaxos_log"
+                : "GRANT ALL ON denied.* TO owner@localhost",
+            "denied");
+        string[] allowed = ["--direct", server.ConnectionString("allowed")];
+        string[] denied = ["--direct", product == DatabaseProduct.Postgres
+            ? server.ConnectionString("denied")
+            : server.ConnectionString("denied", "owner", "secret")];
+
+        var quiet = await Cli.RunAsync(["init", .. allowed]);
+        var warned = await Cli.RunAsync(["init", .. denied]);
+
+        Assert.Equal((0, 0), (quiet.ExitCode, warned.ExitCode));
+        Assert.DoesNotContain("change log", quiet.Errors, StringComparison.Ordinal);
+        Assert.EndsWith(": on", (await Cli.RunAsync([.. Log, .. allowed])).Line, StringComparison.Ordinal);
+        Assert.Contains("Replica 0 has no change log", warned.Errors, StringComparison.Ordinal);
+        Assert.Equal(0, (await Cli.RunAsync(["put", "key", "value", .. denied])).ExitCode);
     }
 
     [Fact]
@@ -100,6 +129,7 @@ public abstract class ChangeLogCommandSuite(DatabaseProduct product) : IAsyncLif
 
         Assert.True(restored.ExitCode == 0, restored.ToString());
         Assert.Equal("right", (await Cli.RunAsync(["get", "price", .. target])).Line);
+        Assert.EndsWith(": on", (await Cli.RunAsync([.. Log, .. target])).Line, StringComparison.Ordinal);
         Assert.Equal("right", (await note.GetAsync()).Text);
         Assert.Contains("has a change log, like the others", replaced.Errors, StringComparison.Ordinal);
         Assert.Single(_log.Ids, static id => id == 2790);

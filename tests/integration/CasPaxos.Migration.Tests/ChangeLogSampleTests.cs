@@ -49,5 +49,9 @@ public sealed class ChangeLogSampleTests(SampleServer samples)
             var counts = await Task.WhenAll(Sample.Slots.Select(slot => countEntries(slot, key)));
             Assert.InRange(counts.Count(count => count is > 0L), 2, 3);
         }
+
+        var renewed = (await Cli.RunAsync(["cluster", "change-log", "on", .. direct])).Ends(0);
+        Assert.Contains("is of release 0.8", shown.Errors, StringComparison.Ordinal);
+        Assert.DoesNotContain("is of release 0.8", renewed.Errors, StringComparison.Ordinal);
     }
 }

@@ -5,11 +5,24 @@ namespace CasPaxos.AdoNet.Tests.Failures;
 public sealed class ChangeLogOnPostgres(PostgresServers servers)
     : ChangeLogSuite(servers), IClassFixture<PostgresServers>;
 
-public sealed class ChangeLogOnMariaDb(MariaDbServers servers) : ChangeLogSuite(servers), IClassFixture<MariaDbServers>;
+public sealed class ChangeLogOnMariaDb(MariaDbServers servers) : ChangeLogSuite(servers), IClassFixture<MariaDbServers>
+{
+    [Fact]
+    public Task A_log_that_needs_a_login_is_made_only_on_request_and_gives_way_to_writes() => OutliveLoginAsync();
+
+    [Fact]
+    public Task A_log_whose_definer_lacks_its_rights_gives_way_to_writes() => OutliveRightsAsync();
+}
 
 [Trait("Category", "Slow")]
 public sealed class ChangeLogOnMySql(MySqlServers84 servers) : ChangeLogSuite(servers), IClassFixture<MySqlServers84>
 {
+    [Fact]
+    public Task A_log_that_needs_a_login_is_made_only_on_request_and_gives_way_to_writes() => OutliveLoginAsync();
+
+    [Fact]
+    public Task A_log_whose_definer_lacks_its_rights_gives_way_to_writes() => OutliveRightsAsync();
+
     /// <summary>Only this server of the tests has a binary log.</summary>
     [Fact]
     public async Task A_binary_log_needs_rows_and_a_further_right()

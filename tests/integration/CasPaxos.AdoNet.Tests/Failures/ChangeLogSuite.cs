@@ -13,7 +13,7 @@ using static CasPaxos.Testing.Acceptors.AcceptorCalls;
 namespace CasPaxos.AdoNet.Tests.Failures;
 
 /// <summary>A change log names every change after a position, or says that it cannot (rule 54).</summary>
-public abstract class ChangeLogSuite(FailingServers servers) : FailureSuite(servers)
+public abstract partial class ChangeLogSuite(FailingServers servers) : FailureSuite(servers)
 {
     private OpenedCluster _cluster = null!;
 
@@ -155,29 +155,6 @@ public abstract class ChangeLogSuite(FailingServers servers) : FailureSuite(serv
         await BeginsAgainAsync(start);
     }
 
-    /// <summary>PostgreSQL drops no role that owns something.</summary>
-    [Fact]
-    public async Task A_log_whose_login_was_dropped_is_incomplete_and_can_be_made_again()
-    {
-        _cluster = await StartOneAsync();
-        if (!IsPostgres)
-        {
-            var user = await UseSiloLoginAsync();
-            var name = new DbConnectionStringBuilder { ConnectionString = user }["User ID"];
-            await Admin.QueryAsync($"GRANT ALL ON *.* TO {name}@localhost");
-            await ResetAsync(isWanted: true, user);
-            Databases[0] = Owner;
-            _cluster = await OpenAsync();
-            await Admin.QueryAsync($"DROP USER {name}@localhost");
-            Assert.False((await ReadAsync(null)).HasJournal);
-        }
-
-        await ResetAsync(isWanted: true);
-
-        await AcceptAsync(_cluster, 2, "v2", 0);
-        Assert.True((await ReadAsync(null)).HasJournal);
-    }
-
     [Fact]
     public async Task An_emptied_table_does_not_answer_although_its_ids_return()
     {
@@ -205,7 +182,7 @@ public abstract class ChangeLogSuite(FailingServers servers) : FailureSuite(serv
 
         var first = await ReadAsync(later);
         Assert.Null((await ReadAsync(start)).Changes);
-        Assert.Equal(1, await Admin.CountAsync($"{Table} WHERE id < 2000000", Database));
+        Assert.Equal(1, await Admin.CountAsync($"{Table} WHERE id >= 0 AND id < 2000000", Database));
         Assert.Equal((4000, 200), (first.Changes!.Count, first.Left));
         Assert.Equal(200, (await ReadAsync(first.Next)).Changes!.Count);
     }
@@ -249,7 +226,7 @@ public abstract class ChangeLogSuite(FailingServers servers) : FailureSuite(serv
     }
 
     [Fact]
-    public async Task A_log_of_format_1_is_read_and_removed()
+    public async Task A_log_of_release_0_8_is_read_and_removed()
     {
         _cluster = await StartOneAsync();
         foreach (var statement in ScriptOf("tests/integration/CasPaxos.Migration.Tests/Samples/change-log-format-1"))
@@ -258,6 +235,7 @@ public abstract class ChangeLogSuite(FailingServers servers) : FailureSuite(serv
         }
 
         await BeginsAgainAsync(0);
+        Assert.True((await Log.LookAsync(1, default)).IsOutdated);
         await ResetAsync(isWanted: false);
 
         Assert.False((await Log.LookAsync(1, default)).Exists);

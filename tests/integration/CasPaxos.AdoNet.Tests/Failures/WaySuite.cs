@@ -25,6 +25,9 @@ public abstract class WaySuite(FailingServers servers) : FailureSuite(servers)
 
         // Oracle's driver checks the authority by itself, and has its own words.
         Assert.True(unknown.Message.Contains(Admin.AuthorityKeyword), unknown.Message);
+        Assert.Equal(
+            Admin.AuthorityKeyword == "SslCa" && !Owner.Contains("MySql.Data.MySqlClient"),
+            unknown.Message.Contains("'DeferCertificateValidation=true'"));
         Assert.Matches($@"no trusted authority: set '{Admin.AuthorityKeyword}'|\(CA\) does not match", wrong.Message);
     }
 
