@@ -17,6 +17,16 @@ CREATE UNLOGGED TABLE caspaxos_log.change (
 )
 WITH (autovacuum_vacuum_scale_factor = 0.1, autovacuum_vacuum_cost_delay = 1);
 
+-- From version 15 on, the sequence is unlogged like its table. A standby that is promoted soon after can be left with
+-- an empty page in its place, and every write would then fail.
+DO $$
+BEGIN
+    IF current_setting('server_version_num')::integer >= 150000 THEN
+        EXECUTE 'ALTER SEQUENCE caspaxos_log.change_id_seq SET LOGGED';
+    END IF;
+END
+$$;
+
 -- Every 250th entry trims the log towards a million. The callers are the functions of the schema caspaxos, so their
 -- rights and their search path apply.
 CREATE FUNCTION caspaxos_log.note() RETURNS trigger
