@@ -103,3 +103,28 @@ public sealed class PromotionCampaignOnPostgres() : PromotionCampaign(DatabasePr
 
 [Trait("Category", "Slow")]
 public sealed class PromotionCampaignOnMariaDb() : PromotionCampaign(DatabaseProduct.MariaDb);
+
+[Trait("Category", "Slow")]
+[Trait("Category", "Release")]
+public sealed class PromotionCampaignUnderPatroni() : PromotionCampaign(DatabaseProduct.Postgres)
+{
+    private PatroniPair[] _pairs = [];
+
+    private protected override async Task PrepareAsync(FailoverServers cluster, TestScope scope)
+    {
+        Assert.SkipUnless(File.Exists(PatroniPair.Program) && File.Exists(PatroniPair.Etcd), "Patroni is missing.");
+        var etcd = PatroniPair.StartEtcd(scope);
+        _pairs = await Task.WhenAll(Enumerable.Range(0, 3).Select(
+            slot => PatroniPair.StartAsync(scope, (PostgresServer)cluster[slot].Server, etcd)));
+    }
+
+    private protected override async Task<int> FailOverAsync(FailoverServers cluster, Random random)
+    {
+        var slot = random.Next(3);
+        var former = cluster.Client.Configuration.Incarnations[slot];
+        await _pairs[slot].CrashAsync();
+        cluster.Point(slot, _pairs[slot].Port);
+        await cluster.RejoinedAsync(slot, former);
+        return 1;
+    }
+}
