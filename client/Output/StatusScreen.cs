@@ -45,8 +45,10 @@ internal static class StatusScreen
     public static string WithoutAnswer(string causes) =>
         $"NO QUORUM: no replica answers. {causes}\nWhat to do: check the addresses, and {StartThem}\n{Runbook}";
 
+    /// <summary>To confirm a promotion can lose writes, so that comes only if the others can be no quorum.</summary>
     public static string[] AdviseWithoutQuorum(ServiceStatus status) =>
-        status.Slots.FirstOrDefault(NeedsRefill) is { Slot: var slot }
+        status.Slots.FirstOrDefault(NeedsRefill) is { Slot: var slot } && !status.Quorums.IsReadQuorum(
+            SlotSet.Of(status.Slots.Where(static one => !NeedsRefill(one)).Select(static one => one.Slot)))
             ?
             [
                 "What to do: remove the causes above. If a standby was promoted, check whether it can be trusted:",

@@ -148,6 +148,7 @@ internal sealed class ClusterMonitor(
             health.Select(slot => slot with
             {
                 Reachable = slot.Reachable && checks[slot.Slot].All(static check => check.Problem is null),
+                Warning = checks[slot.Slot].Select(static one => one.Store?.Warning).OfType<string>().FirstOrDefault(),
             }),
             configuration);
         var spares = await healing;

@@ -1,4 +1,5 @@
 using CasPaxos.Orleans;
+using CasPaxos.Registers.Databases;
 using CasPaxos.Testing;
 
 namespace CasPaxos.Client.Tests;
@@ -32,6 +33,16 @@ public sealed class StatusScreenTests
         Assert.Contains("Replica 1 does not serve: db1: gone.\nReplica 2 does not serve: gone too.", text);
         Assert.Contains("docs/runbooks/team-down.md", text);
         Assert.DoesNotMatch("cluster replace|confirm-promotion", text);
+    }
+
+    [Theory]
+    [InlineData("gone.", false)]
+    [InlineData(DatabaseFailures.HowToRefill, true)]
+    public void A_promotion_is_to_be_confirmed_only_if_no_restart_brings_the_quorum_back(string other, bool isAdvised)
+    {
+        var lines = Show(lacksQuorum: true, warnings: [], null, DatabaseFailures.HowToRefill, other);
+
+        Assert.Equal(isAdvised, lines.Contains("caspaxos cluster confirm-promotion --slot 1"));
     }
 
     [Fact]
