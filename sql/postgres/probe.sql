@@ -6,6 +6,9 @@
 CREATE TABLE caspaxos.probe (filler text NOT NULL)
 WITH (fillfactor = 10, autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 500);
 
+-- The table has no key. Without this, a publication for all tables would make the server refuse the deletion.
+ALTER TABLE caspaxos.probe REPLICA IDENTITY FULL;
+
 -- Inserts and deletes a row, durably. Each process calls this at most once a second, for its health checks.
 CREATE FUNCTION caspaxos.prove_write(p_incarnation uuid) RETURNS void
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER

@@ -30,6 +30,7 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
     private readonly ReplicaIdentity _identity;
     private readonly SlotServers _servers;
     private readonly SessionPool _pool;
+    private readonly AdoNetLoginProbe _login;
     private readonly HeadGuard _guard;
     private readonly SlotMarks _marks;
     private readonly DatabaseSnapshots _snapshots;
@@ -40,6 +41,7 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
     {
         (_place, _identity, _servers, _room) = (place, identity, servers, new(limits.ConnectionsMax));
         (_pool, _dialect) = (new(database, place, limits, AdmitAsync), database.Dialect);
+        _login = new(database, identity.Incarnation, limits, _pool, _markRoom);
         _guard = new(identity.ClusterId, identity.Incarnation, _replica);
         _marks = new(
             identity.Incarnation,
@@ -98,6 +100,10 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
             _locks.Note();
             throw;
         }
+        catch (AcceptorUnavailableException failure) when (MySqlWriteTest.LacksRight(failure))
+        {
+            throw MySqlWriteTest.WithRemedy(failure);
+        }
         finally
         {
             if (batch[0].Request is not AcceptorRequest.Read)
@@ -149,10 +155,12 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
     {
         try
         {
+            var login = _login.FindWarningAsync();
             var status = await ReadStatusAsync(cancellationToken);
-            return await _probe.AskAsync(ProveWriteAsync).WaitAsync(cancellationToken) is { } problem
+            var writing = _probe.AskAsync(ProveWriteAsync, _dialect is MySqlDialect ? CheckRightsAsync : null);
+            return await writing.WaitAsync(cancellationToken) is { } problem
                 ? status with { Problem = problem }
-                : status with { Warning = _probe.Warning ?? await _marks.FindWarningAsync() };
+                : status with { Warning = _probe.Warning ?? await login ?? await _marks.FindWarningAsync() };
         }
         catch (AcceptorUnavailableException failure)
         {
@@ -288,6 +296,18 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
             return true;
         },
         CancellationToken.None);
+
+    private async Task CheckRightsAsync()
+    {
+        try
+        {
+            await UseAsync(_markRoom, MySqlWriteTest.RunAsync, CancellationToken.None);
+        }
+        catch (AcceptorUnavailableException failure) when (MySqlWriteTest.LacksRight(failure))
+        {
+            throw MySqlWriteTest.WithRemedy(failure);
+        }
+    }
 
     private async Task<bool> UseMarksAsync(ReplicaSession session, Func<IMarkedStore, Task> use)
     {

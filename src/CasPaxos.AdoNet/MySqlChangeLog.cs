@@ -79,13 +79,10 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
             }
             catch (DbException failure) when (MayBeCause(failure))
             {
-                if (AdoNetDriver.NumberOf(failure) == TableDenied)
+                if (AdoNetDriver.NumberOf(failure) != TableDenied || await MayUpdateAsync(sql))
                 {
-                    // It runs no trigger, so it fails only if the right is one of this login.
-                    await RollBackAsync(sql, "UPDATE caspaxos_change SET ballot = ballot WHERE id = 0");
+                    await DropTriggersAsync(sql);
                 }
-
-                await DropTriggersAsync(sql);
             }
         }
     }
@@ -105,9 +102,13 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
             {
                 rows = (await RollBackAsync(session.Sql, Look)).Find(static result => result.Count > 0) ?? [];
             }
-            catch (DbException failure) when (AdoNetDriver.NumberOf(failure) is TableMissing or TableDenied or NoColumn)
+            catch (DbException failure) when (AdoNetDriver.NumberOf(failure) is TableMissing or NoColumn)
             {
                 return ChangeLogView.Off;
+            }
+            catch (DbException failure) when (AdoNetDriver.NumberOf(failure) is TableDenied)
+            {
+                return await MayUpdateAsync(session.Sql) ? new(History: null, Last: 0) : ChangeLogView.Off;
             }
             catch (DbException failure) when (AdoNetDriver.NumberOf(failure) is DefinerMissing)
             {
@@ -201,6 +202,20 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
             throw new ClusterException(
                 $"{place}: {DatabaseFailures.Causes(failure)}. With a binary log, triggers need a login with the " +
                 "right SUPER, or: SET GLOBAL log_bin_trust_function_creators = 1.");
+        }
+    }
+
+    /// <summary>It runs no trigger. So if this login may do it, a denied update lacks a right of the definer.</summary>
+    private static async Task<bool> MayUpdateAsync(SqlConnectionUse sql)
+    {
+        try
+        {
+            await RollBackAsync(sql, "UPDATE caspaxos_change SET ballot = ballot WHERE id = 0");
+            return true;
+        }
+        catch (DbException failure) when (AdoNetDriver.NumberOf(failure) is TableDenied or TableMissing)
+        {
+            return false;
         }
     }
 

@@ -64,7 +64,7 @@ internal sealed class AcceptorPool : ConnectionPool
         using var deadline = RunningTime.Limit(_options.ConnectTimeout);
         try
         {
-            using var fresh = Open(_database, _options, verify: null);
+            using var fresh = Open(_database with { Purpose = "session check" }, _options, verify: null);
             if (await fresh.UseAsync(IsWorkingAsync, deadline.Token))
             {
                 return false;

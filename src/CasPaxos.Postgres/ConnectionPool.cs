@@ -43,7 +43,9 @@ internal abstract class ConnectionPool : IDisposable
         SlotDatabase database, PostgresAcceptorOptions options, Func<NpgsqlConnection, Task>? verify) => database switch
         {
             { Fallback: { } next } => new Either(
-                Open(database with { Fallback = null }, options, verify), Open(next, options, verify)),
+                Open(database with { Fallback = null }, options, verify),
+                Open(next with { Purpose = $"{database.Purpose}, next login" }, options, verify)),
+            { Login: not null } => new Lending(new RenewingPool(database, options, verify), options.ConnectTimeout),
             { DataSource: null, LoginOf: null } =>
                 new Lending(new Owned(Connections.Open(database, options, verify)), options.ConnectTimeout),
             _ => new Lending(new HeldConnections(database, options, verify), options.ConnectTimeout),

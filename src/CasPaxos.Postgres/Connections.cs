@@ -101,6 +101,7 @@ internal static partial class Connections
         var index = database.Index.GetValueOrDefault();
         var given = database.Parse(index);
         var builder = new NpgsqlDataSourceBuilder(Effective(given, options, verify is not null).ConnectionString);
+        builder.Name = $"{builder.ConnectionStringBuilder.ApplicationName} {Address(given)} {database.Purpose}";
         builder.UsePhysicalConnectionInitializer(RefuseToOpen, InitializeAsync);
         if (options.ConfigureDataSource is { } configure)
         {

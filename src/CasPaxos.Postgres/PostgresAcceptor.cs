@@ -19,6 +19,7 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDiskAcceptor
     private readonly SlotServers _servers;
     private readonly SharedConnections _connections;
     private readonly DatabaseSnapshots _snapshots;
+    private readonly PostgresWriteTest _writeTest;
     private readonly LockMemory _locks = new();
     private ConnectionLane _lane;
     private bool? _isPatroni;
@@ -54,6 +55,7 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDiskAcceptor
         _place = Connections.Place(database.Parse(identity.Slot), identity.Slot);
         _connections = SharedConnections.Rent(database, identity, options, servers);
         _lane = new ConnectionLane(_connections.Pool, options.ConnectionsMax);
+        _writeTest = new(this, _place);
         _snapshots = DatabaseSnapshot.NewSet(_connections, _place, this, options);
     }
 
@@ -173,6 +175,7 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDiskAcceptor
     {
         try
         {
+            var login = _connections.LoginProbe.FindWarningAsync();
             var pool = _connections.Pool;
             var (problem, facts) = await RunAsync(
                 connection => new NpgsqlCommand($"{ServerFacts.Query}; {DatabaseFacts.Query}", connection),
@@ -185,13 +188,14 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDiskAcceptor
             }
 
             problem = PostgresSlotVerifier.FindProblem(facts, Identity)
-                ?? await _connections.WriteProbe.AskAsync(ProveWriteAsync).WaitAsync(cancellationToken);
+                ?? await _connections.WriteProbe.AskAsync(_writeTest.WriteAsync, _writeTest.CheckRightsAsync)
+                    .WaitAsync(cancellationToken);
             var (epoch, floors) = (facts?.Identity.Configuration?.Epoch, facts?.Floors);
             return new SlotStatus(problem, epoch, floors?.Ballot, floors?.Version, facts?.RowsEstimate)
             {
                 Caveat = problem is null && await IsPatroniAsync(cancellationToken) ? ManagedServers.Patroni : null,
                 Warning = problem is null
-                    ? _connections.WriteProbe.Warning ?? await _connections.Marks.FindWarningAsync()
+                    ? _connections.WriteProbe.Warning ?? await login ?? await _connections.Marks.FindWarningAsync()
                     : null,
             };
         }
@@ -251,14 +255,6 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDiskAcceptor
             return _isPatroni ??= false;
         }
     }
-
-    private Task<bool> ProveWriteAsync() => RunAsync(
-        connection => new NpgsqlCommand("SELECT caspaxos.prove_write($1)", connection)
-        {
-            Parameters = { new NpgsqlParameter<Guid> { TypedValue = Identity.Incarnation } },
-        },
-        reader => reader.ReadAsync(CancellationToken.None),
-        CancellationToken.None);
 
     /// <summary>Closes the connections, unless other users in this process share them.</summary>
     public void Dispose()

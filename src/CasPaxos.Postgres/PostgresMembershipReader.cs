@@ -31,7 +31,8 @@ internal sealed class PostgresMembershipReader(SlotDatabase database, PostgresAc
         """,
     ];
 
-    private readonly ConnectionPool _pool = ConnectionPool.Open(database, options, verify: null);
+    private readonly ConnectionPool _pool =
+        ConnectionPool.Open(database with { Purpose = "membership" }, options, verify: null);
     private string? _working;
 
     public async Task<(SlotFacts Facts, AcceptorRow? Row)> ReadAsync(RegisterKey key, CancellationToken stop)

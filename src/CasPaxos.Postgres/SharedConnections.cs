@@ -21,6 +21,8 @@ internal sealed class SharedConnections
 
     private readonly Key _key;
     private readonly string _place;
+    private readonly int _number;
+    private readonly SlotDatabase _database;
     private readonly PostgresSlotVerifier _verifier;
     private readonly PostgresWitness _witness;
     private AcceptorPool _pool;
@@ -30,8 +32,16 @@ internal sealed class SharedConnections
     {
         _key = key;
         _place = place;
+
+        // Users with other limits have other connections to the same database, which need other names in metrics.
+        _number = Enumerable.Range(1, Known.Count + 1)
+            .Except(Known.Values.Where(other => other._place == place).Select(static other => other._number)).First();
+        var suffix = _number == 1 ? "" : $" {_number}";
+        _database = key.Database with { Purpose = $"registers{suffix}" };
+        LoginProbe = new(this, key.Database with { Purpose = $"login check{suffix}" }, key.Options);
         _verifier = new PostgresSlotVerifier(place, key.Identity, key.Options, servers, AdmitAsync);
-        _witness = new PostgresWitness(place, key.Database, key.Identity.Incarnation, key.Options);
+        _witness = new PostgresWitness(
+            place, key.Database with { Purpose = $"marks{suffix}" }, key.Identity.Incarnation, key.Options);
 
         // Half of the connection timeout, since a database is admitted while a connection opens.
         Marks = new SlotMarks(
@@ -44,6 +54,9 @@ internal sealed class SharedConnections
 
     /// <summary>Tests whether the database can write.</summary>
     public WriteProbe WriteProbe { get; } = new(TimeProvider.System);
+
+    /// <summary>Tests whether the database takes new connections.</summary>
+    public PostgresLoginProbe LoginProbe { get; }
 
     /// <summary>The current pool.</summary>
     public AcceptorPool Pool => Volatile.Read(ref _pool);
@@ -103,6 +116,7 @@ internal sealed class SharedConnections
         }
 
         Marks.Dispose();
+        LoginProbe.Dispose();
         _witness.Dispose();
         Pool.Dispose();
     }
@@ -128,7 +142,7 @@ internal sealed class SharedConnections
         fresh.Dispose();
     }
 
-    private AcceptorPool Open() => new(_key.Database, _key.Options, _verifier.VerifyAsync);
+    private AcceptorPool Open() => new(_database, _key.Options, _verifier.VerifyAsync);
 
     private Task<string?> AdmitAsync(
         NpgsqlConnection connection, Configuration? configuration, CancellationToken deadline) =>

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using CasPaxos.Registers.Databases;
 using Npgsql;
 
 namespace CasPaxos.Postgres;
@@ -25,6 +26,38 @@ internal sealed record SlotDatabase(string? ConnectionString, NpgsqlDataSource? 
     /// <summary>The same database with another login, in case the server refuses this one.</summary>
     public SlotDatabase? Fallback { get; init; }
 
+    /// <summary>Replaces the connection string, except its address; null if that never changes.</summary>
+    public RenewableLogin? Login { get; init; }
+
+    /// <summary>Ends the name of the pool in the driver's metrics, so that the pools of one database differ.</summary>
+    public string Purpose { get; init; } = "setup";
+
+    /// <summary>Returns this database with a text of its <see cref="Login"/>.</summary>
+    /// <exception cref="ArgumentException">The text cannot be used.</exception>
+    public SlotDatabase With(string text)
+    {
+        var own = Parse(Index.GetValueOrDefault());
+        var settings = Connections.Parse(text, Index.GetValueOrDefault());
+        settings.Host = own.Host;
+        settings.Port = own.Port;
+        settings.Database = own.Database ?? (settings.Username == own.Username ? null : own.Username);
+        return this with { ConnectionString = settings.ConnectionString, Login = null, Fallback = null };
+    }
+
+    /// <inheritdoc cref="RenewableLogin.RenewAsync" path="/returns"/>
+    /// <summary>Moves to a new text of the <see cref="Login"/>, if a step succeeds on a connection with it.</summary>
+    public async Task<Exception?> RenewLoginAsync(
+        PostgresAcceptorOptions options, Func<NpgsqlConnection, Task<bool>> step, CancellationToken cancellationToken)
+    {
+        return Login is null ? null : await Login.RenewAsync(ConnectAsync);
+
+        async Task ConnectAsync(string text)
+        {
+            using var pool = ConnectionPool.Open(With(text) with { Purpose = "new login" }, options, verify: null);
+            await pool.UseAsync(step, cancellationToken);
+        }
+    }
+
     /// <summary>Returns the database at an address, with the login and the settings of this one.</summary>
     /// <returns>Null if it is no address of a PostgreSQL database.</returns>
     public SlotDatabase? At(string address, int slot)
@@ -36,7 +69,7 @@ internal sealed record SlotDatabase(string? ConnectionString, NpgsqlDataSource? 
         }
 
         return Connections.At(address, settings) is { } moved
-            ? new SlotDatabase(moved) { Index = Index, LoginOf = DataSource }
+            ? new SlotDatabase(moved) { Index = Index, LoginOf = DataSource, Login = Login?.Copy() }
             : null;
     }
 

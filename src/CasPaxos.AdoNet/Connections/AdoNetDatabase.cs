@@ -11,6 +11,7 @@ internal sealed class AdoNetDatabase
     private readonly DbProviderFactory _factory;
     private readonly string _connectionString;
     private readonly DbDataSource? _source;
+    private bool _clones;
 
     /// <exception cref="ArgumentException">The settings cannot be used. The message completes a sentence.</exception>
     public AdoNetDatabase(AdoNetDriver driver, string connectionString, DbDataSource? source = null)
@@ -25,12 +26,16 @@ internal sealed class AdoNetDatabase
             ConnectTimeout = TimeSpan.FromSeconds(seconds is 0 or > 60 ? 60 : seconds);
         }
 
-        Dialect.Secure(settings, isBorrowed: source is not null);
+        _connectionString = Secure(settings);
+    }
 
-        // The replica has a pool of its own, because it must know which connections are new.
-        settings["Pooling"] = false;
-        settings[driver.EnlistKeyword] = false;
-        _connectionString = settings.ConnectionString;
+    private AdoNetDatabase(AdoNetDatabase model, string connectionString)
+    {
+        _driver = model._driver;
+        _factory = model._factory;
+        _source = model._source;
+        _connectionString = connectionString;
+        Address = model.Address;
     }
 
     public SqlDialect Dialect => _driver.Dialect;
@@ -43,6 +48,9 @@ internal sealed class AdoNetDatabase
 
     /// <summary>The same database with another login, for a server that refuses this one; null if none.</summary>
     public AdoNetDatabase? Fallback { get; private init; }
+
+    /// <summary>Replaces the connection string, except its address; null if that never changes.</summary>
+    public RenewableLogin? Login { get; init; }
 
     /// <summary>True if the connections return to a pool of the application.</summary>
     public bool IsBorrowed => _source is not null;
@@ -69,27 +77,26 @@ internal sealed class AdoNetDatabase
 
         var settings = Parse(_connectionString);
         return IsOf(Dialect, address) && Dialect.TryPoint(settings, address[$"{Dialect.Scheme}://".Length..])
-            ? new AdoNetDatabase(_driver, settings.ConnectionString) { Fallback = fallback }
+            ? new AdoNetDatabase(_driver, settings.ConnectionString) { Fallback = fallback, Login = Login?.Copy() }
             : null;
     }
 
     /// <summary>Opens a connection, with the first login that the server takes.</summary>
     public async Task<DbConnection> ConnectAsync()
     {
-        var connection = _source?.CreateConnection() ?? _factory.CreateConnection()!;
+        var used = Login?.Current;
         try
         {
-            if (_source is null)
-            {
-                connection.ConnectionString = _connectionString;
-            }
-
-            await connection.OpenAsync();
-            return connection;
+            return await OpenAsync(used is null ? _connectionString : TextOf(used));
         }
         catch (Exception failure)
         {
-            await connection.DisposeAsync();
+            await RenewLoginAsync(static async renewed => await (await renewed.ConnectAsync()).DisposeAsync());
+            if (Login?.Current != used)
+            {
+                return await ConnectAsync();
+            }
+
             if (Fallback is null || !Dialect.IsRefusal(AdoNetDriver.NumberOf(failure)))
             {
                 throw;
@@ -99,8 +106,60 @@ internal sealed class AdoNetDatabase
         }
     }
 
+    /// <inheritdoc cref="RenewableLogin.RenewAsync" path="/returns"/>
+    /// <summary>Moves to a new text of the <see cref="Login"/>, if a step succeeds with it.</summary>
+    public async Task<Exception?> RenewLoginAsync(Func<AdoNetDatabase, Task> step) =>
+        Login is null ? null : await Login.RenewAsync(text => step(new(this, TextOf(text))));
+
+    /// <summary>Returns the same database with connections that are new, as far as the driver allows that.</summary>
+    public AdoNetDatabase WithoutBorrowing() => IsBorrowed ? new(this, _connectionString) { _clones = true } : this;
+
     /// <summary>Returns no connection string, since it may contain a password.</summary>
     public override string ToString() => Address;
+
+    private async Task<DbConnection> OpenAsync(string connectionString)
+    {
+        var connection = _source?.CreateConnection() ?? _factory.CreateConnection()!;
+        try
+        {
+            if (_source is null)
+            {
+                connection.ConnectionString = connectionString;
+            }
+            else if (_clones && connection.GetType().GetMethod("CloneWith", [typeof(string)]) is { } cloneWith)
+            {
+                // MySqlConnector's clone keeps the password and the callbacks of the data source, but not its pool.
+                await using var model = connection;
+                connection = (DbConnection)cloneWith.Invoke(model, [connectionString])!;
+            }
+
+            await connection.OpenAsync();
+            return connection;
+        }
+        catch
+        {
+            await connection.DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <summary>Returns a text of the <see cref="Login"/> as the driver gets it.</summary>
+    private string TextOf(string login)
+    {
+        var settings = Parse(login);
+        Dialect.TryPoint(settings, Address[$"{Dialect.Scheme}://".Length..]);
+        return Secure(settings);
+    }
+
+    private string Secure(DbConnectionStringBuilder settings)
+    {
+        Dialect.Secure(settings, IsBorrowed);
+
+        // The replica has a pool of its own, because it must know which connections are new.
+        settings["Pooling"] = false;
+        settings[_driver.EnlistKeyword] = false;
+        return settings.ConnectionString;
+    }
 
     private DbConnectionStringBuilder Parse(string connectionString)
     {

@@ -121,8 +121,10 @@ internal sealed partial class MySqlDialect : SqlDialect
     // The table is full or missing, a right is missing, a lock has timed out, or the server is read-only.
     public override bool IsRolledBack(int error) => error is 1114 or 1146 or 1142 or 1205 or 1290;
 
-    // The login has no access, or the database does not exist.
-    public override bool IsRefusal(int error) => error is 1044 or 1045 or 1049 or 1130 or 1142 or 1698;
+    // The login has no access, or the database does not exist. Then: its password has expired, it needs TLS, or the
+    // account or its host is locked.
+    public override bool IsRefusal(int error) => error is 1044 or 1045 or 1049 or 1130 or 1142 or 1698
+        or 1820 or 1862 or 3159 or 1129 or 3118 or 3955 or 4150 or 4151;
 
     public override string Locate(DbConnectionStringBuilder settings)
     {

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Reflection;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
@@ -21,6 +22,25 @@ internal static class SettingsText
         "Nodes", "Node", "Listen", "AdvertisedIPAddress", "HttpUrl", "OtlpEndpoint", "Certificate", "CertificatePath",
         "CertificateKeyPath", "AuthorityPath",
     ];
+
+    /// <summary>The files that this process has read, by their content.</summary>
+    private static readonly ConcurrentDictionary<string, string> Files = new(StringComparer.Ordinal);
+
+    /// <summary>Returns the file from which a setting has got this value; null if there is none.</summary>
+    public static string? FindFile(string value) => Files.GetValueOrDefault(value);
+
+    /// <summary>Returns what such a file has now; null while it is missing or empty.</summary>
+    public static string? TryReadAgain(string path)
+    {
+        try
+        {
+            return TypedText.Trim(SmallFile.ReadText(path, SmallFile.SecretBytesMax)) is [_, ..] text ? text : null;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
 
     /// <summary>The key that names the file of a secret setting; null for any other setting.</summary>
     public static string? FileKeyOf(PropertyInfo setting) =>
@@ -116,6 +136,13 @@ internal static class SettingsText
             var content = SmallFile.ReadText(path, SmallFile.SecretBytesMax);
             if (!string.IsNullOrWhiteSpace(content))
             {
+                // A pipe gives its content only once, and a second read would wait forever.
+                if (new FileInfo(path) is var file && (file.ResolveLinkTarget(returnFinalTarget: true) ?? file)
+                    is FileInfo { Exists: true, Length: > 0 })
+                {
+                    Files[TypedText.Trim(content)] = file.FullName;
+                }
+
                 return content;
             }
         }

@@ -120,7 +120,11 @@ internal sealed record DatabaseReference(int Slot, string Setting, DatabaseRefer
     {
         DatabaseReferenceKind.Node => services.GetRequiredService<INodeSlots>().Find(Text!, Slot),
         DatabaseReferenceKind.ServiceKey => DatabaseStores.Of(FindDataSource(services), Invariant, Slot, limits),
-        _ => DatabaseStores.Of(ConnectionInvariant.Join(Invariant, FindString(services)), Slot, limits),
+        _ => DatabaseStores.Of(
+            ConnectionInvariant.Join(Invariant, FindString(services)),
+            Slot,
+            limits,
+            FindSource(services.GetService<IConfiguration>())),
     };
 
     /// <summary>Returns the address of the store; see <see cref="ISlotStore.Address"/>.</summary>
@@ -143,6 +147,10 @@ internal sealed record DatabaseReference(int Slot, string Setting, DatabaseRefer
             ? found
             : throw new ArgumentException(
                 $"there is no connection string named '{Name}'. Set ConnectionStrings:{Name} in the configuration.");
+
+    private Func<string?>? FindSource(IConfiguration? configuration) => Kind == DatabaseReferenceKind.ConnectionName
+        ? () => configuration?.GetConnectionString(Text!)
+        : ConnectionSources.Find(Text ?? "", configuration);
 
     /// <summary>Returns the data source with the key. The service container disposes it.</summary>
     private DbDataSource FindDataSource(IServiceProvider services) =>

@@ -1,6 +1,7 @@
 using System.Data.Common;
 using CasPaxos.AdoNet;
 using CasPaxos.Postgres;
+using CasPaxos.Registers.Databases;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Slots;
 using Npgsql;
@@ -11,14 +12,23 @@ namespace CasPaxos.Orleans.Direct;
 internal static class DatabaseStores
 {
     /// <summary>Returns the store of a connection string, which may name its driver.</summary>
+    /// <param name="connectionString">The text.</param>
+    /// <param name="slot">The slot.</param>
+    /// <param name="limits">Limits.</param>
+    /// <param name="readAgain">Returns what the source of the text has now; null if it never changes.</param>
     /// <exception cref="ArgumentException">The string or its driver cannot be used.</exception>
-    public static ISlotStore Of(string connectionString, int slot, PostgresAcceptorOptions limits) =>
-        ConnectionInvariant.Split(connectionString) switch
-        {
-            (null, var text) => new PostgresSlotStore(new SlotDatabase(text), slot, limits),
-            var (invariant, text) => Of(
-                $"connection string of replica {slot}", () => new(AdoNetDriver.Find(invariant), text), slot, limits),
-        };
+    public static ISlotStore Of(
+        string connectionString, int slot, PostgresAcceptorOptions limits, Func<string?>? readAgain = null)
+    {
+        var (invariant, text) = ConnectionInvariant.Split(connectionString);
+        var login = readAgain is null ? null : new RenewableLogin(
+            text, () => readAgain() is [_, ..] now ? ConnectionInvariant.Split(now).Remainder : null);
+        return invariant is null
+            ? new PostgresSlotStore(new SlotDatabase(text) { Login = login }, slot, limits)
+            : Of($"connection string of replica {slot}", Describe, slot, limits);
+
+        AdoNetDatabase Describe() => new(AdoNetDriver.Find(invariant), text) { Login = login };
+    }
 
     /// <summary>Returns the store of a data source that the application owns.</summary>
     /// <param name="source">The data source.</param>

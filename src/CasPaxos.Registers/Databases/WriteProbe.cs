@@ -13,9 +13,13 @@ internal sealed class WriteProbe(TimeProvider time)
     /// <summary>Longer than the time between two health checks.</summary>
     private static readonly TimeSpan FullDiskMemory = TimeSpan.FromMinutes(1);
 
+    /// <summary>Rights change rarely, and their test costs more.</summary>
+    private static readonly TimeSpan RightsInterval = TimeSpan.FromSeconds(10);
+
     private readonly Lock _gate = new();
     private Task<string?>? _latest;
     private long _began;
+    private long? _hadRightsAt;
     private (string Message, long At)? _fullDisk;
 
     /// <summary>
@@ -45,26 +49,33 @@ internal sealed class WriteProbe(TimeProvider time)
 
     /// <summary>Returns the latest result, or tests again if it is too old.</summary>
     /// <param name="write">One small durable write.</param>
+    /// <param name="checkRights">Fails if writes of registers lack a right that the small write does not need.</param>
     /// <returns>Null if the database can write; otherwise why it cannot.</returns>
-    public Task<string?> AskAsync(Func<Task> write)
+    public Task<string?> AskAsync(Func<Task> write, Func<Task>? checkRights = null)
     {
         lock (_gate)
         {
             if (_latest is null || (_latest.IsCompleted && time.GetElapsedTime(_began) >= Interval))
             {
                 _began = time.GetTimestamp();
-                _latest = Detached.Run(() => TryAsync(write));
+                _latest = Detached.Run(() => TryAsync(write, checkRights));
             }
 
             return _latest;
         }
     }
 
-    private static async Task<string?> TryAsync(Func<Task> write)
+    private async Task<string?> TryAsync(Func<Task> write, Func<Task>? checkRights)
     {
         try
         {
             await write();
+            if (checkRights is not null && (_hadRightsAt is not { } at || time.GetElapsedTime(at) >= RightsInterval))
+            {
+                await checkRights();
+                _hadRightsAt = time.GetTimestamp();
+            }
+
             return null;
         }
         catch (AcceptorUnavailableException failure)

@@ -12,12 +12,13 @@ public sealed class MeterTests
 
     /// <summary>
     /// The applications of the transcript and of the soak test have processes of their own. HostMeterTests listens only
-    /// to meters that it has made.
+    /// to meters that it has made, and PoolNameTests to Npgsql's.
     /// </summary>
     [Fact]
     public void Tests_read_metrics_only_through_HostMetrics() => Assert.Equal(
         [
             "tests/integration/CasPaxos.Client.Tests/Transcript/Application.cs",
+            "tests/integration/CasPaxos.Postgres.Tests/PoolNameTests.cs",
             "tests/tools/CasPaxos.Orleans.Chaos.Application/Soak/Gauges.cs",
             "tests/tools/CasPaxos.Testing/HostMetrics.cs",
             "tests/unit/CasPaxos.Registers.Tests/HostMeterTests.cs",
