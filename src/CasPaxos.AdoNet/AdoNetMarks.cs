@@ -8,10 +8,17 @@ internal sealed class AdoNetMarks(ReplicaSession session, HeadGuard guard, Optim
 {
     private Head? _read;
 
+    public static StoreOpening OpeningOf(Head head, SqlServerState server) =>
+        new(head.State.Start == server.Start, head.State.PutBack, head.Marks)
+        {
+            IsUnproved = server.HidesHistory && head.State.Start != server.Start
+                && head.State.ProvedStart != server.Start,
+        };
+
     public async Task<StoreOpening> ReadAsync()
     {
         _read = await guard.IdentifyAsync(session);
-        return new(_read.State.Start == session.Server.Start, _read.State.PutBack, _read.Marks);
+        return OpeningOf(_read, session.Server);
     }
 
     /// <remarks>If the head has changed, another process was faster, or the next read refuses.</remarks>

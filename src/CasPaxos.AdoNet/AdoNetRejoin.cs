@@ -35,13 +35,15 @@ internal sealed class AdoNetRejoin(AdoNetSlotStore store) : IRejoinTables
     public Task ClaimAsync(Guid held, RejoinClaim claim, CancellationToken cancellationToken) => store.WriteAsync(
         session => _replica.ChangeAsync(session.Tables, head =>
             head.State is var state && state.Store.Incarnation == held && session.Server.Start == claim.Start
-            && (state.PutBack is not null || state.Lineage != session.Server.Lineage)
+            && (state.PutBack is not null || state.Lineage != session.Server.Lineage
+                || AdoNetMarks.OpeningOf(head, session.Server).IsUnproved)
                 ? state with
                 {
                     Store = state.Store with { Incarnation = claim.Incarnation },
                     IsComplete = true,
                     Lineage = session.Server.Lineage,
                     Start = null,
+                    ProvedStart = session.Server.StartToProve,
                     PutBack = IRejoinTables.Rejoining,
                     Claim = claim,
                 }

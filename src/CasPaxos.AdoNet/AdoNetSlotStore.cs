@@ -148,7 +148,7 @@ internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetL
             Server = server.Name,
             Store = $"{server.Name}, database {server.Database}",
             Identity = HeadGuard.IdentityOf(head, server),
-            Opening = head is null ? null : new(head.State.Start == server.Start, head.State.PutBack, head.Marks),
+            Opening = head is null ? null : AdoNetMarks.OpeningOf(head, server),
         };
         return (facts, head);
     }
@@ -172,6 +172,7 @@ internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetL
         var draft = await BeginDraftAsync(session.Tables, state with { IsDraft = true });
         await using var second =
             await ReplicaSession.OpenAsync(database, limits.ConnectTimeout, CancellationToken.None);
+        state = state with { ProvedStart = second.Server.StartToProve };
         var (problem, checkedHead) = await Conformance.CheckAsync(session, second, draft);
         return problem is null && await _replica.ReplaceAsync(session.Tables, checkedHead, state) is not null
             ? true

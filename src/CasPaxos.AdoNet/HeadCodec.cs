@@ -32,7 +32,8 @@ internal static partial class HeadCodec
             [.. state.EarlierOpenings],
             state.PutBack,
             state.Hold?.TotalMilliseconds,
-            state.Claim);
+            state.Claim,
+            state.ProvedStart);
         return JsonSerializer.SerializeToUtf8Bytes(document, Json.Default.Document);
     }
 
@@ -70,6 +71,7 @@ internal static partial class HeadCodec
             EarlierOpenings = [.. stored.EarlierOpenings],
             PutBack = stored.PutBack,
             Claim = stored.Claim,
+            ProvedStart = stored.ProvedStart,
             Hold = stored.HoldMilliseconds is { } hold ? TimeSpan.FromMilliseconds(hold) : null,
         };
     }
@@ -92,7 +94,8 @@ internal static partial class HeadCodec
         OpeningMark[] EarlierOpenings,
         string? PutBack,
         double? HoldMilliseconds,
-        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] RejoinClaim? Claim = null);
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] RejoinClaim? Claim = null,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? ProvedStart = null);
 
     // A missing floor must not be read as zero.
     [JsonSourceGenerationOptions(

@@ -51,7 +51,7 @@ internal static class MySqlServers
     private static readonly string[] Variables =
     [
         "innodb_flush_log_at_trx_commit", "log_bin", "sync_binlog", "innodb_flush_method", "wsrep_on", "read_only",
-        "server_uuid", "server_id", "hostname", "port", "datadir",
+        "server_uuid", "server_id", "hostname", "port", "datadir", "aurora_version",
     ];
 
     /// <summary>Returns a condition that holds on this server, in a session that has kept our settings.</summary>
@@ -108,7 +108,10 @@ internal static class MySqlServers
         return new(
             name, session[1], lineage, string.Create(CultureInfo.InvariantCulture, $"{name} {started} {created}"))
         {
-            Signature = new(ToNumber(session[3]), ToNumber(session[4])),
+            Signature = new(ToNumber(session[3]), ToNumber(session[4]))
+            {
+                HidesHistory = server.ContainsKey("aurora_version"),
+            },
             IsWorking = "SELECT 1 FROM information_schema.processlist WHERE command <> 'Sleep' AND id = " + session[5],
             Unsuitable = FindUnsuitable(server, ToNumber(session[2]), tables),
             ReadOnly = server["read_only"] == "OFF" ? null

@@ -15,33 +15,13 @@ internal sealed class SqlServerDialect : SqlDialect
     public const string NeverRun =
         "The project has never run its store on SQL Server. Try your own failures on it before you rely on it.";
 
-    /// <summary>Selects one row of facts about the server and the database.</summary>
-    public const string Facts = $"""
-        SELECT CONVERT(NVARCHAR(256), SERVERPROPERTY('ServerName')), d.name,
-               (SELECT CONVERT(VARCHAR(36), recovery_fork_guid) FROM sys.database_recovery_status
-                 WHERE database_id = d.database_id),
-               (SELECT CONVERT(VARCHAR(33), create_date, 126) FROM sys.databases WHERE name = 'tempdb'),
-               d.delayed_durability_desc, d.snapshot_isolation_state_desc,
-               CONVERT(VARCHAR(16), DATABASEPROPERTYEX(d.name, 'Updateability')),
-               (SELECT SUM(rows) FROM sys.partitions WHERE object_id = OBJECT_ID('caspaxos_register') AND index_id = 1),
-               OBJECT_ID('caspaxos_head'), OBJECT_ID('caspaxos_mark'), OBJECT_ID('caspaxos_register'), {Hash}
-          FROM sys.databases d WHERE d.name = DB_NAME()
-        """;
-
     /// <summary>The error of <see cref="Check"/>.</summary>
     public const int OtherServer = 50002;
 
     private const int Conflict = 50001;
 
-    /// <summary>The server creates tempdb at each start. The name <c>d</c> is the row of the database.</summary>
-    private const string Hash = """
-        CONVERT(INT, SUBSTRING(HASHBYTES('SHA2_256', CONCAT(
-            CONVERT(NVARCHAR(256), SERVERPROPERTY('ServerName')), ' ', d.database_id, ' ', d.delayed_durability, ' ',
-            CONVERT(VARCHAR(16), DATABASEPROPERTYEX(d.name, 'Updateability')), ' ',
-            (SELECT CONVERT(VARCHAR(36), recovery_fork_guid) FROM sys.database_recovery_status
-              WHERE database_id = d.database_id),
-            (SELECT CONVERT(VARCHAR(33), create_date, 126) FROM sys.databases WHERE name = 'tempdb'))), 1, 4))
-        """;
+    /// <summary>Azure SQL Database has this edition. It shows neither a recovery fork nor tempdb.</summary>
+    private const string IsAzure = "SELECT CASE CONVERT(INT, SERVERPROPERTY('EngineEdition')) WHEN 5 THEN 1 ELSE 0 END";
 
     /// <summary>Selects the statements that give the head and the registers their present rights, as XML.</summary>
     private const string Grants = """
@@ -108,7 +88,8 @@ internal sealed class SqlServerDialect : SqlDialect
     public override string Recall => $"{ReadCommitted} {base.Recall};";
 
     public override string Check(ServerSignature server) => $"""
-        IF NOT EXISTS (SELECT 1 FROM sys.databases d WHERE d.name = DB_NAME() AND {Hash} = {Number(server.Hash)})
+        IF NOT EXISTS (SELECT 1 FROM sys.databases d WHERE d.name = DB_NAME()
+                          AND {Hash(server.HidesHistory)} = {Number(server.Hash)})
             THROW 50002, 'The server or its settings have changed.', 1;
         SELECT 0
         """;
@@ -219,14 +200,27 @@ internal sealed class SqlServerDialect : SqlDialect
     /// <summary>Only the transaction of a snapshot changes the session, and a pool does not undo that.</summary>
     public override Task<string> SetUpAsync(SqlConnectionUse connection) => Task.FromResult(ReadCommitted);
 
-    public override async Task<SqlServerState> ExamineAsync(SqlConnectionUse connection) =>
-        ToState((await connection.QueryAsync(Facts))[0][0]);
+    public override async Task<SqlServerState> ExamineAsync(SqlConnectionUse connection)
+    {
+        var isAzure = (await connection.QueryAsync(IsAzure))[0][0][0] == "1";
+        return ToState((await connection.QueryAsync(Facts(isAzure)))[0][0], isAzure);
+    }
 
     private string Begin => $"SET XACT_ABORT ON; SET LOCK_TIMEOUT {Number((long)LockTimeout.TotalMilliseconds)}; " +
         $"{ReadCommitted} BEGIN TRANSACTION;";
 
+    /// <summary>Selects one row of facts about the server and the database.</summary>
+    public static string Facts(bool isAzure) => $"""
+        SELECT CONVERT(NVARCHAR(256), SERVERPROPERTY('ServerName')), d.name, {Fork(isAzure)}, {Started(isAzure)},
+               d.delayed_durability_desc, d.snapshot_isolation_state_desc,
+               CONVERT(VARCHAR(16), DATABASEPROPERTYEX(d.name, 'Updateability')),
+               (SELECT SUM(rows) FROM sys.partitions WHERE object_id = OBJECT_ID('caspaxos_register') AND index_id = 1),
+               OBJECT_ID('caspaxos_head'), OBJECT_ID('caspaxos_mark'), OBJECT_ID('caspaxos_register'), {Hash(isAzure)}
+          FROM sys.databases d WHERE d.name = DB_NAME()
+        """;
+
     /// <summary>Interprets the row of <see cref="Facts"/>.</summary>
-    public static SqlServerState ToState(string[] facts)
+    public static SqlServerState ToState(string[] facts, bool isAzure = false)
     {
         var alter = $"ALTER DATABASE [{facts[1].Replace("]", "]]", StringComparison.Ordinal)}] SET";
 
@@ -235,7 +229,7 @@ internal sealed class SqlServerDialect : SqlDialect
         return new(
             name, facts[1], $"recovery fork {facts[2]}", string.Join(' ', [facts[0], facts[3], .. facts[8..11]]))
         {
-            Signature = new(long.Parse(facts[11], CultureInfo.InvariantCulture), Run: 0),
+            Signature = new(long.Parse(facts[11], CultureInfo.InvariantCulture), Run: 0) { HidesHistory = isAzure },
             Unsuitable = facts[4] == "FORCED"
                 ? $"delayed durability is forced, so a crash could lose acknowledged writes. Run {alter} " +
                     "DELAYED_DURABILITY = DISABLED."
@@ -256,6 +250,26 @@ internal sealed class SqlServerDialect : SqlDialect
         $"SET TRANSACTION ISOLATION LEVEL SNAPSHOT; SELECT {(limit is { } most ? $"TOP ({Number(most)}) " : "")}" +
         $"{columns} FROM caspaxos_head h CROSS JOIN caspaxos_register r WHERE h.id = 1 AND {condition}" +
         (limit is null ? ";" : " ORDER BY r.register_key;");
+
+    /// <summary>Changes with a restore. The name <c>d</c> is the row of the database, here and below.</summary>
+    private static string Fork(bool isAzure) => isAzure
+        ? "CONVERT(VARCHAR(33), d.create_date, 126)"
+        : """
+          (SELECT CONVERT(VARCHAR(36), recovery_fork_guid) FROM sys.database_recovery_status
+            WHERE database_id = d.database_id)
+          """;
+
+    /// <summary>The server creates tempdb at each start. Reading its date needs fewer rights.</summary>
+    private static string Started(bool isAzure) => isAzure
+        ? "(SELECT CONVERT(VARCHAR(33), sqlserver_start_time, 126) FROM sys.dm_os_sys_info)"
+        : "(SELECT CONVERT(VARCHAR(33), create_date, 126) FROM sys.databases WHERE name = 'tempdb')";
+
+    private static string Hash(bool isAzure) => $"""
+        CONVERT(INT, SUBSTRING(HASHBYTES('SHA2_256', CONCAT(
+            CONVERT(NVARCHAR(256), SERVERPROPERTY('ServerName')), ' ', d.database_id, ' ', d.delayed_durability, ' ',
+            CONVERT(VARCHAR(16), DATABASEPROPERTYEX(d.name, 'Updateability')), ' ',
+            {Fork(isAzure)}, {Started(isAzure)})), 1, 4))
+        """;
 
     private static string Delete(int rows) => $"""
         DELETE r FROM caspaxos_register r WITH (FORCESEEK)

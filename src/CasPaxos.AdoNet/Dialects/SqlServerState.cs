@@ -35,10 +35,20 @@ internal sealed record SqlServerState(string Name, string Database, string Linea
     /// <summary>The most bytes of keys and records that one command can carry.</summary>
     public long CommandBytesMax { get; init; } = int.MaxValue;
 
+    /// <inheritdoc cref="ServerSignature.HidesHistory"/>
+    public bool HidesHistory => Signature.HidesHistory;
+
+    /// <summary>What an init or a rejoin stores as <see cref="HeadState.ProvedStart"/>.</summary>
+    public string? StartToProve => HidesHistory ? Start : null;
+
     public string? Problem => Unsuitable ?? ReadOnly;
 }
 
 /// <summary>Two numbers by which a command recognises its server. See <see cref="SqlDialect.Check"/>.</summary>
 /// <param name="Hash">A hash of the server's identity, and of the settings that can change while it runs.</param>
 /// <param name="Run">Shows a restart, where the hash cannot. It may rise slowly while the server runs.</param>
-internal readonly record struct ServerSignature(long Hash, long Run);
+internal readonly record struct ServerSignature(long Hash, long Run)
+{
+    /// <summary>True for Aurora and Azure SQL Database, where any start may be a promotion (rule R8).</summary>
+    public bool HidesHistory { get; init; }
+}

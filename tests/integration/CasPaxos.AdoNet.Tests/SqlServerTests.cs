@@ -27,7 +27,9 @@ public sealed class SqlServerTests
         Dialect.CreateHead, Dialect.RaiseMark, Dialect.Hear, Dialect.Recall, Dialect.Flush,
         Dialect.Rollback, Dialect.Read(0), Dialect.Read(2), Dialect.Scan(10, withValues: true),
         Dialect.Scan(10, withValues: false), Dialect.Write(1), Dialect.Write(3), Dialect.ReplaceHead(0),
-        Dialect.ReplaceHead(2), SqlServerDialect.Facts, SqlDialect.AnyRows, Dialect.TableNames, Dialect.Rename("old"),
+        Dialect.ReplaceHead(2), SqlDialect.AnyRows, Dialect.TableNames, Dialect.Rename("old"),
+        SqlServerDialect.Facts(isAzure: false), SqlServerDialect.Facts(isAzure: true),
+        Dialect.Check(new(Hash: -7, Run: 0) { HidesHistory = true }),
         $"{Dialect.Check(new(Hash: -7, Run: 0))}; {Dialect.Write(1)}",
     ];
 
@@ -97,6 +99,17 @@ public sealed class SqlServerTests
 
         Assert.Null(SqlServerDialect.ToState(Healthy).Problem);
         Assert.Contains(remedy, SqlServerDialect.ToState(facts).Problem);
+    }
+
+    [Fact]
+    public void Azure_SQL_Database_hides_its_history_and_is_not_asked_for_the_views_that_it_lacks()
+    {
+        var azure = SqlServerDialect.ToState(Healthy, isAzure: true);
+
+        Assert.Equal((true, null), (azure.HidesHistory, azure.Problem));
+        Assert.False(SqlServerDialect.ToState(Healthy).HidesHistory);
+        Assert.DoesNotMatch(
+            "database_recovery_status|tempdb", SqlServerDialect.Facts(isAzure: true) + Dialect.Check(azure.Signature));
     }
 
     [Fact]

@@ -149,7 +149,7 @@ public abstract class RejoinSuite(DatabaseProduct product)
     [Trait("Category", "Slow")]
     public async Task A_server_that_hides_its_history_rejoins_after_a_start_unless_the_outage_was_common()
     {
-        await using var cluster = await StartAsync(DatabaseProduct.Postgres, isAurora: true);
+        await using var cluster = await StartAsync(product, isAurora: true);
         using var rejoiner = cluster.NewRejoiner();
         var before = cluster.Client.Configuration.Incarnations;
         await Task.WhenAll(Enumerable.Range(0, 3).Select(slot => cluster.RejoinedAsync(slot, former: Guid.Empty)));
