@@ -86,6 +86,11 @@ internal sealed class AcceptorPool : ConnectionPool
 
         async Task<bool> IsWorkingAsync(NpgsqlConnection connection)
         {
+            if (Poolers.IsBehind(connection))
+            {
+                return true; // The number of the session is invented. A pooler that loses its server closes its client.
+            }
+
             await using var command = new NpgsqlCommand(IsWorking, connection);
             command.Parameters.Add(new NpgsqlParameter<int> { TypedValue = session });
             return await command.ExecuteScalarAsync(CancellationToken.None) is true;

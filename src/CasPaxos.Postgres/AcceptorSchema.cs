@@ -33,7 +33,7 @@ internal static class AcceptorSchema
     public static async Task CreateAsync(NpgsqlConnection connection, StoredIdentity identity, CancellationToken stop)
     {
         // One transaction, so that the tables and the identity exist together or not at all.
-        await using var transaction = await connection.BeginTransactionAsync(stop);
+        await using var transaction = await BeginAsync(connection, stop);
         if (!await IsAsync(
             connection,
             "SELECT to_regclass('caspaxos.register') IS NOT NULL AND to_regclass('caspaxos.identity') IS NOT NULL",
@@ -84,26 +84,49 @@ internal static class AcceptorSchema
 
     /// <returns>False if the database has no identity with this configuration.</returns>
     public static async Task<bool> CompleteAsync(
-        NpgsqlConnection connection, Configuration configuration, CancellationToken stop) => await IsAsync(
-        connection,
-        await IsAsync(connection, HasFunctions, stop)
-            ? "SELECT caspaxos.complete_identity($1)"
-            : "UPDATE caspaxos.identity SET complete = true WHERE configuration = $1 RETURNING true",
-        stop,
-        ConfigurationStatement.ToParameter(configuration));
+        NpgsqlConnection connection, Configuration configuration, CancellationToken stop)
+    {
+        await using var transaction = await BeginAsync(connection, stop);
+        var isFound = await IsAsync(
+            connection,
+            await IsAsync(connection, HasFunctions, stop)
+                ? "SELECT caspaxos.complete_identity($1)"
+                : "UPDATE caspaxos.identity SET complete = true WHERE configuration = $1 RETURNING true",
+            stop,
+            ConfigurationStatement.ToParameter(configuration));
+        await transaction.CommitAsync(stop);
+        return isFound;
+    }
 
     /// <summary>Records the timeline of a promoted server. All other checks of rule 5 still apply to it.</summary>
     /// <exception cref="ClusterException">The database holds another acceptor now.</exception>
     public static async Task AdoptTimelineAsync(NpgsqlConnection connection, Guid incarnation, CancellationToken stop)
     {
+        await using var transaction = await BeginAsync(connection, stop);
+        var hasFunction = await IsAsync(connection, "SELECT to_regproc('caspaxos.timeline') IS NOT NULL", stop);
+        var timeline = hasFunction ? "caspaxos.timeline()" : Timeline;
         if (!await IsAsync(
             connection,
-            $"UPDATE caspaxos.identity SET timeline = {Timeline}, opened = NULL WHERE incarnation = $1 RETURNING true",
+            $"UPDATE caspaxos.identity SET timeline = {timeline}, opened = NULL WHERE incarnation = $1 RETURNING true",
             stop,
             new NpgsqlParameter<Guid> { TypedValue = incarnation }))
         {
             throw new ClusterException($"{connection.DataSource}/{connection.Database} holds another acceptor now.");
         }
+
+        await transaction.CommitAsync(stop);
+    }
+
+    /// <summary>Begins a transaction that has our settings, also behind a pooler.</summary>
+    public static async Task<NpgsqlTransaction> BeginAsync(NpgsqlConnection connection, CancellationToken stop)
+    {
+        var transaction = await connection.BeginTransactionAsync(stop);
+        if (Poolers.IsBehind(connection))
+        {
+            await ExecuteAsync(connection, Poolers.PreambleOf(connection), stop);
+        }
+
+        return transaction;
     }
 
     /// <summary>Runs one statement to its end, and returns true if its first value is true.</summary>

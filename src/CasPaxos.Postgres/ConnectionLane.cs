@@ -28,7 +28,7 @@ internal sealed class ConnectionLane(AcceptorPool pool, int connectionsMax)
         try
         {
             await using var command = toCommand(connection);
-            await using var reader = await command.ExecuteReaderAsync(CancellationToken.None);
+            await using var reader = await command.RunAsync(CancellationToken.None);
             var result = await readAsync(reader);
 
             // The server sends rows before it commits. Only the end of the answer says that they are durable (rule 3).

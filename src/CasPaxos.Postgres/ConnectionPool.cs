@@ -40,6 +40,25 @@ internal abstract class ConnectionPool : IDisposable
     /// The application's callback changed the host, the port or the database.
     /// </exception>
     public static ConnectionPool Open(
+        SlotDatabase database, PostgresAcceptorOptions options, Func<NpgsqlConnection, Task>? verify)
+    {
+        var pool = OpenDirect(database, options, verify);
+        return database is { DataSource: null, Fallback: null } ? new PoolerFallback(pool, OpenPooled) : pool;
+
+        HeldConnections OpenPooled()
+        {
+            var pooled = options with { IsBehindPooler = true };
+
+            // Verified connections have no timeout of the driver. These are verified later, once they are bound.
+            Func<NpgsqlConnection, Task>? later = verify is null ? null : static _ => Task.CompletedTask;
+            return new(database, pooled, verify)
+            {
+                Opener = database.LoginOf is null ? OpenDirect(database, pooled, later) : null,
+            };
+        }
+    }
+
+    private static ConnectionPool OpenDirect(
         SlotDatabase database, PostgresAcceptorOptions options, Func<NpgsqlConnection, Task>? verify) => database switch
         {
             { Fallback: { } next } => new Either(

@@ -139,7 +139,11 @@ internal static partial class Connections
         {
             // Npgsql passes no token to its initializer.
             using var deadline = RunningTime.Limit(options.ConnectTimeout);
-            await Sessions.ApplyAsync(connection, [], deadline.Token);
+            if (!options.IsBehindPooler && !await Sessions.ApplyAsync(connection, Session(options), deadline.Token))
+            {
+                throw new Poolers.FoundException(); // It has ignored the settings in the connection string.
+            }
+
             await (verify?.Invoke(connection) ?? Task.CompletedTask);
         }
     }
@@ -191,12 +195,12 @@ internal static partial class Connections
                 (WholeSeconds(DatabaseLimits.SurplusIdleMax), 2);
         }
 
-        settings.Pooling = true;
+        settings.Pooling = !options.IsBehindPooler;
         settings.Enlist = false; // An ambient transaction would delay the commit until after the reply.
         settings.NoResetOnClose = true; // No statement changes the session.
 
-        // A pooler would keep what is prepared. So nothing is, until the verification has shown that there is none.
-        settings.MaxAutoPrepare = verified ? 16 : 0;
+        // The next session behind a pooler would lack what is prepared.
+        settings.MaxAutoPrepare = verified && !options.IsBehindPooler ? 16 : 0;
         settings.AutoPrepareMinUsages = 2;
         settings.Timeout = WholeSeconds(options.ConnectTimeout);
 
@@ -221,8 +225,8 @@ internal static partial class Connections
         var session = Session(options).Select(setting =>
             $"-c {setting.Name}={setting.Value.Replace(" ", @"\ ", StringComparison.Ordinal)}");
         var ours = string.Join(' ', session);
-        settings.Options = settings.Options?.EndsWith(ours, StringComparison.Ordinal) == true
-            ? settings.Options
+        settings.Options = options.IsBehindPooler ? null // It refuses them.
+            : settings.Options?.EndsWith(ours, StringComparison.Ordinal) == true ? settings.Options
             : $"{settings.Options} {ours}".Trim();
     }
 

@@ -43,7 +43,7 @@ internal sealed record ServerFacts(string? Problem, long SystemIdentifier, long 
     public static async Task<ServerFacts> ReadAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
     {
         await using var command = new NpgsqlCommand(Query, connection);
-        await using var reader = await command.ExecuteReaderAsync(cancellationToken);
+        await using var reader = await command.RunAsync(cancellationToken);
         await reader.ReadAsync(cancellationToken);
         var problem = FindPooler(reader, connection) ?? FindProblem(reader);
         return new ServerFacts(problem, reader.GetInt64(5), reader.GetInt64(6)) { IsReadOnly = reader.GetBoolean(8) };
@@ -54,15 +54,12 @@ internal sealed record ServerFacts(string? Problem, long SystemIdentifier, long 
     /// differ.
     /// </summary>
     private static string? FindPooler(NpgsqlDataReader reader, NpgsqlConnection connection) =>
-        reader.GetInt32(7) == connection.ProcessID ? null : Pooler;
+        reader.GetInt32(7) == connection.ProcessID || Poolers.IsBehind(connection) ? null : Pooler;
 
-    /// <summary>
-    /// The problem with a pooler: settings, prepared statements and the verification of one session do not hold for
-    /// another.
-    /// </summary>
-    public const string Pooler =
+    /// <summary>A migration relies on its session, and does not go through <see cref="Poolers"/>.</summary>
+    private const string Pooler =
         "a connection pooler, such as PgBouncer, is between this process and the server. Connect to the server " +
-        "directly: an acceptor uses few connections, and relies on the session that it verified.";
+        "directly: this command relies on its session.";
 
     /// <summary>Finds a <see cref="Problem"/> other than a pooler in the row of <see cref="Query"/>.</summary>
     public static string? FindProblem(NpgsqlDataReader reader)
@@ -110,7 +107,7 @@ internal sealed record DatabaseFacts(StoredIdentity Identity, Floors Floors, lon
         try
         {
             await using var command = new NpgsqlCommand(Query, connection);
-            await using var reader = await command.ExecuteReaderAsync(cancellationToken);
+            await using var reader = await command.RunAsync(cancellationToken);
             return await ReadAsync(reader, cancellationToken);
         }
         catch (PostgresException failure) when (PostgresFailures.IsMissingObject(failure))

@@ -115,6 +115,7 @@ internal sealed class DatabaseSnapshot : IDatabaseSnapshot
         var wait = TimeSpans.Min(most, _writerPatience - most);
         _holding = await _guard.BeginTransactionAsync(IsolationLevel.ReadCommitted);
         await ExecuteAsync(_guard, string.Create(CultureInfo.InvariantCulture, $$"""
+            {{Poolers.PreambleOf(_guard)}}
             SET LOCAL lock_timeout = {{Milliseconds(wait)}};
             SET LOCAL idle_in_transaction_session_timeout = {{Milliseconds(most)}};
             SELECT FROM caspaxos.erase('{{_incarnation}}', {{_epoch}}, '{}', '{}', '{}', '{}')
@@ -124,6 +125,7 @@ internal sealed class DatabaseSnapshot : IDatabaseSnapshot
         _reading = await _reader!.BeginTransactionAsync(IsolationLevel.RepeatableRead);
         await using var command = new NpgsqlCommand(
             $"""
+            {Poolers.PreambleOf(_reader)}
             SET LOCAL idle_in_transaction_session_timeout = {Milliseconds(SnapshotSet.IdleMax)};
             SET LOCAL statement_timeout = '1min';
             SET LOCAL enable_seqscan = off;

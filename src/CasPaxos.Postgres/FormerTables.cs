@@ -26,7 +26,7 @@ internal static class FormerTables
     public static async Task SetAsideAsync(
         NpgsqlConnection connection, Guid former, StoredIdentity identity, CancellationToken stop)
     {
-        await using var transaction = await connection.BeginTransactionAsync(stop);
+        await using var transaction = await BeginAsync(connection, stop);
         await ExecuteAsync(connection, "LOCK TABLE caspaxos.identity IN ACCESS EXCLUSIVE MODE", stop);
         if (!await IsAsync(connection, $"SELECT incarnation = '{former}' FROM caspaxos.identity", stop))
         {

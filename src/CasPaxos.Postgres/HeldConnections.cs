@@ -9,7 +9,7 @@ namespace CasPaxos.Postgres;
 /// <summary>
 /// Connections from a data source of the application, or with its login. Such a data source does not report new
 /// connections, and it resets the session of a returned one. So the connections stay here while they are needed, and
-/// are set up and verified when they are first taken.
+/// are set up and verified when they are first taken. Behind a pooler, that binds each of them to its server.
 /// </summary>
 internal sealed class HeldConnections : ConnectionPool
 {
@@ -44,6 +44,9 @@ internal sealed class HeldConnections : ConnectionPool
         _pruning = TimeProvider.System.CreateDetachedTimer(_ => CloseIdle(idleMax), state: null, period, period);
     }
 
+    /// <summary>Opens the connections, and is closed with this object; null to use a data source.</summary>
+    public ConnectionPool? Opener { get; init; }
+
     public override async ValueTask<NpgsqlConnection> TakeAsync(CancellationToken cancellationToken)
     {
         while (TakeIdle() is { } known)
@@ -53,21 +56,27 @@ internal sealed class HeldConnections : ConnectionPool
                 return known;
             }
 
-            await known.DisposeAsync();
+            await CloseAsync(known);
         }
 
         var connection = await CreateAsync(cancellationToken);
         try
         {
             // The application's connections enlist in an ambient transaction, unless it has turned that off.
-            await Detached.Start(() => connection.OpenAsync(cancellationToken));
+            await (Opener is null ? Detached.Start(() => connection.OpenAsync(cancellationToken)) : Task.CompletedTask);
             var session = Connections.Session(_options);
             if (_settings is { Pooling: true, NoResetOnClose: true })
             {
                 _saved.Add(connection, await Sessions.SaveAsync(connection, session, cancellationToken));
             }
 
-            await Sessions.ApplyAsync(connection, session, cancellationToken);
+            if (_options.IsBehindPooler || !await Sessions.ApplyAsync(connection, session, cancellationToken))
+            {
+                await (_options.IsBehindPooler || _database.DataSource is not null
+                    ? Poolers.BindAsync(connection, Sessions.With(connection, session), cancellationToken)
+                    : throw new Poolers.FoundException());
+            }
+
             await (_verify?.Invoke(connection) ?? Task.CompletedTask);
             return connection;
         }
@@ -103,10 +112,16 @@ internal sealed class HeldConnections : ConnectionPool
 
         _pruning.Dispose();
         CloseIdle(TimeSpan.Zero);
+        Opener?.Dispose();
     }
 
     private async Task<NpgsqlConnection> CreateAsync(CancellationToken cancellationToken)
     {
+        if (Opener is not null)
+        {
+            return await Opener.TakeAsync(cancellationToken);
+        }
+
         if (_database.DataSource is { } source)
         {
             return source.CreateConnection();
@@ -166,7 +181,7 @@ internal sealed class HeldConnections : ConnectionPool
         }
         finally
         {
-            await connection.DisposeAsync();
+            await (Opener?.GiveBackAsync(connection) ?? connection.DisposeAsync());
         }
     }
 }

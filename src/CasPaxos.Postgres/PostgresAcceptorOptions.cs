@@ -64,6 +64,9 @@ public sealed record PostgresAcceptorOptions
     /// <summary>The longest time for which a connection goes on opening.</summary>
     internal TimeSpan OpeningMax => TimeSpans.Max(ConnectTimeout, LateAnswerMax);
 
+    /// <summary>True once a connection has found a pooler. See <see cref="PoolerFallback"/>.</summary>
+    internal bool IsBehindPooler { get; init; }
+
     /// <summary>Checks every setting.</summary>
     /// <exception cref="ArgumentException">
     /// One or more settings are out of range. The message names all of them.

@@ -39,7 +39,7 @@ internal sealed class PostgresChangeLog(PostgresAcceptor acceptor) : IChangeTabl
         NpgsqlConnection connection, string place, Guid incarnation, bool isWanted, CancellationToken stop)
     {
         // With the guard first, the locks have the order of the writers. Those wait no longer than for an erasure.
-        await using var transaction = await connection.BeginTransactionAsync(stop);
+        await using var transaction = await BeginAsync(connection, stop);
         try
         {
             await ExecuteAsync(

@@ -106,9 +106,6 @@ internal static class PostgresFailures
         PostgresErrorCodes.InsufficientPrivilege
             when !sent && answer.MessageText.Contains("caspaxos", StringComparison.Ordinal) =>
             " Let an administrator run: GRANT caspaxos_acceptor, caspaxos_eraser TO the login.",
-        PostgresErrorCodes.ProtocolViolation
-            when answer.MessageText.Contains("startup parameter", StringComparison.Ordinal) =>
-            $" This means that {ServerFacts.Pooler}",
         PostgresErrorCodes.UndefinedObject when !sent => " PostgreSQL 14 or later is required.",
         PostgresErrorCodes.ReadOnlySqlTransaction => $" {ServerFacts.ReadOnlyRemedy}",
         WrongIdentity => Refusal,

@@ -16,7 +16,7 @@ internal sealed class PostgresMarks(NpgsqlConnection connection, Guid incarnatio
     public async Task<StoreOpening> ReadAsync()
     {
         await using var command = Command("SELECT * FROM caspaxos.opening_state($1)");
-        await using var reader = await command.ExecuteReaderAsync(deadline);
+        await using var reader = await command.RunAsync(deadline);
         if (!await reader.ReadAsync(deadline) || reader.IsDBNull(0))
         {
             throw new InvalidOperationException("the identity of the acceptor is missing");
@@ -50,7 +50,7 @@ internal sealed class PostgresMarks(NpgsqlConnection connection, Guid incarnatio
     public async Task<OpeningMark> RaiseAsync()
     {
         await using var command = Command("SELECT * FROM caspaxos.raise_mark($1)");
-        await using var reader = await command.ExecuteReaderAsync(deadline);
+        await using var reader = await command.RunAsync(deadline);
         await reader.ReadAsync(deadline);
         var mark = new OpeningMark(reader.GetGuid(0), reader.GetInt64(1));
         await reader.NextResultAsync(deadline); // The mark is durable only at the end of the answer.
@@ -61,7 +61,8 @@ internal sealed class PostgresMarks(NpgsqlConnection connection, Guid incarnatio
     {
         await using (command)
         {
-            await command.ExecuteNonQueryAsync(deadline);
+            await using var reader = await command.RunAsync(deadline);
+            await reader.NextResultAsync(deadline);
         }
     }
 

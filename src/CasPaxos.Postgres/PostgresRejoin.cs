@@ -141,7 +141,7 @@ internal sealed class PostgresRejoin(
             command.Parameters.Add(argument as NpgsqlParameter ?? new NpgsqlParameter { Value = argument });
         }
 
-        await using var reader = await command.ExecuteReaderAsync(deadline);
+        await using var reader = await command.RunAsync(deadline);
         var result = await readAsync(reader);
         await reader.NextResultAsync(deadline); // A change is durable only at the end of the answer.
         return result;

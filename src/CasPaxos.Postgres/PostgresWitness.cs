@@ -97,7 +97,7 @@ internal sealed class PostgresWitness(
             command.Parameters.Add(new NpgsqlParameter { Value = argument });
         }
 
-        await using var reader = await command.ExecuteReaderAsync(cancellationToken);
+        await using var reader = await command.RunAsync(cancellationToken);
         var marks = new List<OpeningMark>();
         while (await reader.ReadAsync(cancellationToken))
         {

@@ -24,20 +24,18 @@ internal static class Sessions
     public static IReadOnlyList<(string Name, string Value)> Untimed { get; } =
         [("statement_timeout", "0"), ("idle_session_timeout", "0"), ("idle_in_transaction_session_timeout", "0")];
 
-    /// <summary>Applies settings, and turns off the timeout of transactions. Does nothing behind a pooler.</summary>
-    public static Task ApplyAsync(
+    /// <summary>Applies settings, and turns off the timeout of transactions.</summary>
+    /// <returns>False behind a pooler, where it does nothing.</returns>
+    public static Task<bool> ApplyAsync(
         NpgsqlConnection connection,
         IEnumerable<(string Name, string Value)> settings,
-        CancellationToken cancellationToken)
-    {
-        List<(string Name, string? Value)> all = [.. settings];
-        if (connection.PostgreSqlVersion.Major >= 17)
-        {
-            all.Add((TransactionTimeout, "0"));
-        }
+        CancellationToken cancellationToken) =>
+        SetAsync(connection, [.. With(connection, settings)], cancellationToken);
 
-        return all is [] ? Task.CompletedTask : SetAsync(connection, all, cancellationToken);
-    }
+    /// <summary>Adds the setting that only some servers have.</summary>
+    public static IEnumerable<(string Name, string Value)> With(
+        NpgsqlConnection connection, IEnumerable<(string Name, string Value)> settings) =>
+        connection.PostgreSqlVersion.Major >= 17 ? settings.Append((TransactionTimeout, "0")) : settings;
 
     /// <summary>Reads what <see cref="ApplyAsync"/> would change, for <see cref="SetAsync"/>.</summary>
     public static async Task<List<(string Name, string? Value)>> SaveAsync(
@@ -59,7 +57,7 @@ internal static class Sessions
     }
 
     /// <summary>Sets exactly these settings. A null value returns to the default of the session.</summary>
-    public static async Task SetAsync(
+    public static async Task<bool> SetAsync(
         NpgsqlConnection connection, List<(string Name, string? Value)> settings, CancellationToken cancellationToken)
     {
         await using var command = new NpgsqlCommand(Apply, connection)
@@ -71,6 +69,6 @@ internal static class Sessions
                 new NpgsqlParameter<int> { TypedValue = connection.ProcessID },
             },
         };
-        await command.ExecuteNonQueryAsync(cancellationToken);
+        return await command.ExecuteScalarAsync(cancellationToken) is not null;
     }
 }

@@ -99,24 +99,6 @@ public sealed class ConnectionTests(SharedServer shared)
         Assert.Contains("remove the setting", open.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>Only this store keeps prepared statements in its sessions, which a pooler would mix up.</summary>
-    [Theory]
-    [Trait("Category", "Slow")]
-    [InlineData("session", "")]
-    [InlineData("session", "ignore_startup_parameters = options,extra_float_digits")]
-    [InlineData("transaction", "")]
-    [InlineData("transaction", "ignore_startup_parameters = options,extra_float_digits")]
-    public async Task A_connection_pooler_is_refused_in_words(string mode, string more)
-    {
-        await using var acceptor = await shared.NewAcceptorAsync();
-        await using var pooler = await Pooler.StartAsync(acceptor.ConnectionString, $"pool_mode = {mode}", more);
-
-        var failure = await Assert.ThrowsAsync<PostgresClusterException>(
-            () => PostgresCluster.OpenAsync([pooler.ConnectionString], Patient));
-
-        Assert.Contains("Connect to the server directly", failure.Message, StringComparison.Ordinal);
-    }
-
     [Fact]
     public async Task An_init_without_the_right_to_make_roles_says_who_can_and_goes_on_once_they_are_there()
     {

@@ -30,6 +30,7 @@ internal sealed class Pooler(Process process, string folder, string connectionSt
             listen_port = {port}
             unix_socket_dir =
             auth_type = any
+            admin_users = postgres
             {string.Join('\n', settings)}
             """));
         string[] user = Environment.IsPrivilegedProcess ? ["-u", "postgres"] : [];
@@ -37,6 +38,17 @@ internal sealed class Pooler(Process process, string folder, string connectionSt
         await Eventually.HoldsAsync(() => ListensAsync(port));
         way.Port = port;
         return new Pooler(process, folder, way.ConnectionString);
+    }
+
+    /// <summary>Closes its sessions, so that the next ones go where the address leads now. Its clients stay.</summary>
+    public async Task ReconnectAsync()
+    {
+        var way = new NpgsqlConnectionStringBuilder(connectionString);
+        using var console = Process.Start(
+            PostgresBinaries.PathOf("psql"),
+            ["-qc", "RECONNECT", $"postgresql://postgres@127.0.0.1:{way.Port}/pgbouncer"]);
+        await console.WaitForExitAsync();
+        Assert.Equal(0, console.ExitCode);
     }
 
     public async ValueTask DisposeAsync()

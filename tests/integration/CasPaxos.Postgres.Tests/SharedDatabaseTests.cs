@@ -77,31 +77,6 @@ public sealed class SharedDatabaseTests(SharedServer shared)
         AssertEqual(new AcceptorReply.Accepted(B(1)), await acceptor.AcceptAsync("a", B(1), "v"));
     }
 
-    /// <summary>Only this store refuses poolers. The other one works behind them, which its ProxySuite tests.</summary>
-    [Theory]
-    [Trait("Category", "Slow")] // Only those runs install PgBouncer.
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task A_pooler_that_was_refused_keeps_nothing_of_ours_in_its_sessions(bool byDataSource)
-    {
-        await using var owner = await shared.NewAcceptorAsync();
-        await using var pooler = await Pooler.StartAsync(
-            owner.ConnectionString,
-            "pool_mode = transaction",
-            "default_pool_size = 1",
-            "ignore_startup_parameters = options,extra_float_digits");
-        var way = $"{pooler.ConnectionString};No Reset On Close=true;Application Name=shop";
-        await using var source = NpgsqlDataSource.Create(way);
-        var before = await ExecuteAsync(source, Session);
-
-        var refusal = await Assert.ThrowsAsync<PostgresClusterException>(() => byDataSource
-            ? PostgresCluster.OpenAsync([source], Patient)
-            : PostgresCluster.OpenAsync([way], Patient));
-
-        Assert.Equal(before, await ExecuteAsync(source, Session));
-        Assert.Contains("PgBouncer", refusal.Message, StringComparison.Ordinal);
-    }
-
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
