@@ -23,6 +23,7 @@ internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetL
     private static readonly TimeSpan CreationMax = TimeSpan.FromSeconds(60);
 
     private readonly OptimisticReplica _replica = new(TimeProvider.System, AdoNetAcceptor.NewGeneration);
+    private Guid? _firstIncarnation;
 
     public string Address => database.Address;
 
@@ -31,6 +32,9 @@ internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetL
     private string Place => PlaceOf(slot);
 
     private AdoNetDatabase Database => database;
+
+    /// <summary>The pool of the application may keep connections to a former primary. These are new ones.</summary>
+    private AdoNetDatabase Fresh => database.WithoutBorrowing(mayFallBack: true);
 
     private AdoNetLimits Limits => limits;
 
@@ -109,14 +113,16 @@ internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetL
     public OpenedSlot Open(Configuration configuration, int slot, SlotServers servers)
     {
         var identity = new ReplicaIdentity(configuration.ClusterId, slot, configuration.Incarnations[slot]);
-        var acceptor = new AdoNetAcceptor(database, PlaceOf(slot), identity, limits, servers);
+        _firstIncarnation ??= identity.Incarnation;
+        var used = identity.Incarnation == _firstIncarnation ? database : Fresh;
+        var acceptor = new AdoNetAcceptor(used, PlaceOf(slot), identity, limits, servers);
         return new OpenedSlot(acceptor, identity.Incarnation, CanList: true, acceptor.StatusAsync)
         {
             LacksTls = () => database.LacksTls,
         };
     }
 
-    public IRejoinTables OpenForRejoin() => new AdoNetRejoin(this);
+    public IRejoinTables OpenForRejoin() => new AdoNetRejoin(new(Fresh, slot, limits));
 
     /// <summary>Prepares to read the membership, as a client does.</summary>
     public AdoNetMembershipReader OpenForClient() => new(database, limits, new SlotFacts(slot, Place));

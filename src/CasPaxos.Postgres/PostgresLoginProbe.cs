@@ -27,7 +27,7 @@ internal sealed class PostgresLoginProbe(
 
     /// <summary>It stays, because the application's callback may fetch a token for each new pool.</summary>
     private readonly Lazy<ConnectionPool> _pool = new(() =>
-        ConnectionPool.Open(WithoutBorrowing(database), options, verify: null));
+        ConnectionPool.Open(database.WithoutBorrowing(), options, verify: null));
 
     public void Dispose()
     {
@@ -77,11 +77,6 @@ internal sealed class PostgresLoginProbe(
     }
 
     protected override void RenewConnections() => shared.Renew(shared.Pool);
-
-    /// <summary>The application's pool would lend a connection that is open already.</summary>
-    private static SlotDatabase WithoutBorrowing(SlotDatabase given) => given.DataSource is { } source
-        ? given with { ConnectionString = source.ConnectionString, DataSource = null, LoginOf = source }
-        : given;
 
     private static async Task<bool> TestAsync(NpgsqlConnection connection)
     {

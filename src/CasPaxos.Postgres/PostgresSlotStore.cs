@@ -14,6 +14,7 @@ internal sealed class PostgresSlotStore : IRefillableStore, IRejoinableStore, IC
     private readonly int _slot;
     private readonly PostgresAcceptorOptions _options;
     private readonly string _place;
+    private Guid? _firstIncarnation;
 
     /// <param name="database">How to connect to the database.</param>
     /// <param name="slot">The slot's number, or the position of the database in the application's list.</param>
@@ -55,6 +56,10 @@ internal sealed class PostgresSlotStore : IRefillableStore, IRejoinableStore, IC
 
     /// <inheritdoc/>
     public Guid? Incarnation => null;
+
+    /// <summary>The pool of the application may keep connections to a former primary. These are new ones.</summary>
+    private SlotDatabase Fresh =>
+        _database.DataSource is null ? _database : _database.WithoutBorrowing() with { Fallback = _database };
 
     /// <inheritdoc/>
     public async Task<SlotFacts> ProbeAsync(CancellationToken cancellationToken)
@@ -133,7 +138,9 @@ internal sealed class PostgresSlotStore : IRefillableStore, IRejoinableStore, IC
     public OpenedSlot Open(Configuration configuration, int slot, SlotServers servers)
     {
         var identity = new SlotIdentity(configuration.ClusterId, slot, configuration.Incarnations[slot]);
-        var acceptor = new PostgresAcceptor(_database, identity, _options, servers);
+        _firstIncarnation ??= identity.Incarnation;
+        var database = identity.Incarnation == _firstIncarnation ? _database : Fresh;
+        var acceptor = new PostgresAcceptor(database, identity, _options, servers);
         return new OpenedSlot(acceptor, identity.Incarnation, CanList: true, acceptor.StatusAsync)
         {
             LacksTls = LacksTls,
@@ -142,7 +149,7 @@ internal sealed class PostgresSlotStore : IRefillableStore, IRejoinableStore, IC
 
     /// <inheritdoc/>
     public IRejoinTables OpenForRejoin() => new PostgresRejoin(
-        ConnectionPool.Open(_database, _options, verify: null),
+        ConnectionPool.Open(Fresh, _options, verify: null),
         _place,
         _options,
         (connection, deadline) => ProbeAsync(connection, new(_slot, _place), deadline));

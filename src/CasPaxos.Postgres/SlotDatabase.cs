@@ -58,6 +58,11 @@ internal sealed record SlotDatabase(string? ConnectionString, NpgsqlDataSource? 
         }
     }
 
+    /// <summary>Returns the same database with new connections. The application's pool would lend open ones.</summary>
+    public SlotDatabase WithoutBorrowing() => DataSource is { } source
+        ? this with { ConnectionString = source.ConnectionString, DataSource = null, LoginOf = source }
+        : this;
+
     /// <summary>Returns the database at an address, with the login and the settings of this one.</summary>
     /// <returns>Null if it is no address of a PostgreSQL database.</returns>
     public SlotDatabase? At(string address, int slot)

@@ -112,7 +112,9 @@ internal sealed class AdoNetDatabase
         Login is null ? null : await Login.RenewAsync(text => step(new(this, TextOf(text))));
 
     /// <summary>Returns the same database with connections that are new, as far as the driver allows that.</summary>
-    public AdoNetDatabase WithoutBorrowing() => IsBorrowed ? new(this, _connectionString) { _clones = true } : this;
+    /// <param name="mayFallBack">True to borrow a connection after all, if the server refuses a new one.</param>
+    public AdoNetDatabase WithoutBorrowing(bool mayFallBack = false) =>
+        IsBorrowed ? new(this, _connectionString) { _clones = true, Fallback = mayFallBack ? this : null } : this;
 
     /// <summary>Returns no connection string, since it may contain a password.</summary>
     public override string ToString() => Address;

@@ -32,21 +32,23 @@ internal sealed class RejoinProof(Configuration current, IReadOnlyList<OpenedSlo
             return null;
         }
 
-        if (Holds(await store.ProbeAsync(stop), member.Incarnation))
-        {
-            return $"still uses replica {question.Slot} at {store.Address}, so another silo has found a copy of it.";
-        }
-
-        var elsewhere = $"does not find that database at {store.Address}.";
         try
         {
+            // This comes first, because the application's pool may lend the probe a connection to the former server.
             using var tables = store.OpenForRejoin();
-            return (await tables.ExamineAsync(stop))?.Start == question.Start ? null : elsewhere;
+            if ((await tables.ExamineAsync(stop))?.Start == question.Start)
+            {
+                return null;
+            }
         }
         catch (AcceptorUnavailableException)
         {
-            return elsewhere;
+            // The silo objects.
         }
+
+        return Holds(await store.ProbeAsync(stop), member.Incarnation)
+            ? $"still uses replica {question.Slot} at {store.Address}, so another silo has found a copy of it."
+            : $"does not find that database at {store.Address}.";
     }
 
     /// <summary>Checks that no silo uses the former server.</summary>

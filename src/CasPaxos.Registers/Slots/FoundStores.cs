@@ -1,3 +1,5 @@
+using CasPaxos.Registers.Rejoining;
+
 namespace CasPaxos.Registers.Slots;
 
 /// <summary>Finds the store of a slot that is not in the options, but in the configuration of the cluster.</summary>
@@ -140,7 +142,7 @@ internal sealed class FoundStores(IReadOnlyList<ISlotStore> given, FindSlotStore
             index < _facts.Count ? _facts[index] : new SlotFacts(index, store.Address)));
         if (ClusterDecisions.FindStore(configuration, member, known) is { } index)
         {
-            return index;
+            return index >= given.Count && IsSilent(index) && IsNamedOtherwise(configuration, slot) ? slot : index;
         }
 
         // This process may reach a store by another address than the configuration has, and the store may be down.
@@ -156,6 +158,18 @@ internal sealed class FoundStores(IReadOnlyList<ISlotStore> given, FindSlotStore
             ? Add(find(given, member.Address, slot))
             : null;
     }
+
+    private bool IsSilent(int index) => _facts.ElementAtOrDefault(index) is { Problem: not null, Identity: null };
+
+    /// <summary>
+    /// True if the silent database at the position of a slot is taken for it, although a rejoin has raised the epoch:
+    /// the members are the first ones, and this process names another of them by an address of its own.
+    /// </summary>
+    private bool IsNamedOtherwise(Configuration configuration, int slot) =>
+        configuration.All == SlotSet.First(given.Count) && configuration.Members.All(static one => one.Since == 0)
+        && given[slot] is IRejoinableStore && IsSilent(slot)
+        && configuration.All.ToList().Exists(other => given[other].Address != configuration.Members[other].Address
+            && _facts.ElementAtOrDefault(other)?.Identity?.Incarnation == configuration.Incarnations[other]);
 
     /// <summary>Returns the facts about another member's store at the address of a member, for the message.</summary>
     private SlotFacts? FindMisplaced(Configuration configuration, Member member) => _facts
