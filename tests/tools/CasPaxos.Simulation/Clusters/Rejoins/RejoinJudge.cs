@@ -81,7 +81,8 @@ internal sealed class RejoinJudge
             _fences.TryAdd(incarnation, _cluster.Newest.Epoch);
         }
 
-        foreach (var server in voting.Where(one => !one.Disk.HasKeptRows && _fences[one.Disk.Identity!.Incarnation] > 1))
+        var reconciled = voting.Where(static one => !one.Disk.HasKeptRows);
+        foreach (var server in reconciled.Where(one => _fences[one.Disk.Identity!.Incarnation] > 1))
         {
             foreach (var (key, row) in voting.SelectMany(static other => other.Disk.Rows))
             {
