@@ -35,7 +35,6 @@ AS $$
 DECLARE
     added bigint;
     mark bigint;
-    first bigint;
     below bigint;
 BEGIN
     IF TG_OP = 'DELETE' THEN
@@ -53,10 +52,12 @@ BEGIN
         SELECT min(id) INTO mark FROM caspaxos_log.change WHERE id < 0;
         PERFORM FROM caspaxos_log.change WHERE id = mark FOR UPDATE SKIP LOCKED;
         IF FOUND THEN
-            SELECT min(id) INTO first FROM caspaxos_log.change WHERE id >= -mark;
-            below := least(first + 2000, added - 1000000);
+            below := least(2000 - mark, added - 1000000);
             IF below > -mark THEN
-                DELETE FROM caspaxos_log.change WHERE id >= first AND id < below;
+                DELETE FROM caspaxos_log.change WHERE id >= -mark AND id < below;
+
+                -- While the mark lags, as after a jump of the ids, the log must not grow.
+                DELETE FROM caspaxos_log.change WHERE id >= greatest(below, added - 1002000) AND id < added - 1000000;
                 DELETE FROM caspaxos_log.change WHERE id = mark;
                 INSERT INTO caspaxos_log.change VALUES (-below, 0, gen_random_uuid(), '');
             END IF;
@@ -133,6 +134,7 @@ BEGIN
 END
 $$;
 
+-- Only the last million ids are sure to have no holes from trims.
 CREATE FUNCTION caspaxos_log.read(p_first bigint, p_last bigint, p_limit integer) RETURNS SETOF caspaxos_log.change
 LANGUAGE sql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
@@ -140,7 +142,9 @@ SET enable_seqscan = off
 SET enable_bitmapscan = off
 SET jit = off
 AS $$
-    SELECT * FROM caspaxos_log.change WHERE id BETWEEN p_first AND p_last ORDER BY id LIMIT p_limit
+    SELECT * FROM caspaxos_log.change
+     WHERE id BETWEEN p_first AND p_last AND p_first >= (SELECT max(id) FROM caspaxos_log.change) - 1000000
+     ORDER BY id LIMIT p_limit
 $$;
 
 REVOKE ALL ON SCHEMA caspaxos_log FROM PUBLIC;
