@@ -47,7 +47,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         var counting = CountAsync(registers, stop.Token);
 
         // New nodes wait for their cluster. They serve their empty stores meanwhile.
-        var starting = Enumerable.Range(1, 3).Select(node => NewHost(node).StartAsync()).ToList();
+        var starting = await BeginNodesAsync(1, 2, 3);
         var dryRun = await RunAsync("add", "--with", _nodes[1], "--dry-run");
         var before = await RunAsync("show");
         var second = await RunAsync("add", "--with", _nodes[1]);
@@ -89,7 +89,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     [Trait("Category", "Slow")]
     public async Task A_node_that_lost_its_file_joins_again_under_its_old_address()
     {
-        var starting = Enumerable.Range(1, 2).Select(node => NewHost(node).StartAsync()).ToList();
+        var starting = await BeginNodesAsync(1, 2);
         await RunAsync("add", "--with", _nodes[1], "--ignore-silos");
         await RunAsync("add", "--with", _nodes[2], "--ignore-silos");
         await Task.WhenAll(starting);
@@ -100,10 +100,10 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         _hosts[2].Dispose();
         _hosts.RemoveAt(2);
         Directory.Delete(Path.Combine(_folder.FullName, "2"), recursive: true);
-        var again = NewHost(2).StartAsync();
+        var again = await BeginNodesAsync(2);
         var replaced = await RunAsync("replace", "--slot", "2", "--with", _nodes[2]);
         var status = await RunAnyAsync("status");
-        await again;
+        await again[0];
         await _hosts[1].StopAsync(); // The others are a majority only with the new store.
         var read = await registers.GetAsync(new RegisterKey("kept"));
         var removed = await RunAsync("remove", "--slot", "1", "--allow-degraded");
@@ -121,7 +121,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     [Trait("Category", "Slow")]
     public async Task A_node_that_has_joined_stays_whole_after_it_gets_another_address()
     {
-        var starting = Enumerable.Range(1, 2).Select(node => NewHost(node).StartAsync()).ToList();
+        var starting = await BeginNodesAsync(1, 2);
         await RunAsync("add", "--with", _nodes[1], "--ignore-silos");
         await RunAsync("add", "--with", _nodes[2], "--ignore-silos");
         await Task.WhenAll(starting);
@@ -142,7 +142,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     [Trait("Category", "Slow")]
     public async Task A_damaged_row_stops_the_replacement_of_a_lost_node_until_the_operator_accepts_the_loss()
     {
-        var starting = Enumerable.Range(1, 3).Select(node => NewHost(node).StartAsync()).ToList();
+        var starting = await BeginNodesAsync(1, 2, 3);
         await RunAsync("add", "--with", _nodes[1], "--ignore-silos");
         await RunAsync("add", "--with", _nodes[2], "--ignore-silos");
         await Task.WhenAll(starting[..2]);
@@ -267,6 +267,14 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         }
 
         return counted;
+    }
+
+    /// <returns>The starts, each of which ends when its node has become a member.</returns>
+    private async Task<List<Task>> BeginNodesAsync(params int[] nodes)
+    {
+        var starting = nodes.Select(node => NewHost(node).StartAsync()).ToList();
+        await WaitUntilListeningAsync([.. nodes.Select(node => _nodes[node])]);
+        return starting;
     }
 
     private IHost NewHost(int node)

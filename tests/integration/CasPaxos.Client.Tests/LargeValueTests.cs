@@ -43,6 +43,7 @@ public sealed class LargeValueTests : IAsyncLifetime
     public async Task They_are_read_listed_verified_copied_to_a_new_slot_and_salvaged()
     {
         var starting = Build(1).StartAsync();
+        await WaitUntilListeningAsync(_nodes[1]);
         var added = await DirectAsync("cluster", "add", "--with", _nodes[1]);
         Assert.True(added.ExitCode == 0, added.ToString());
         await starting;

@@ -1,4 +1,6 @@
+using System.Net.Sockets;
 using CasPaxos.Orleans;
+using CasPaxos.Testing;
 
 namespace CasPaxos.Client.Tests;
 
@@ -21,6 +23,16 @@ internal static class TestNode
                 options.ClientSecrets.Add(ClientSecret);
                 options.AllowAnyFileSystem = options.AllowSharedServer = true;
             });
+
+    /// <summary>The start of a new node ends only once it is a member, and a command needs it before that.</summary>
+    public static Task WaitUntilListeningAsync(params string[] nodes) =>
+        Task.WhenAll(nodes.Select(static node => Eventually.HoldsAsync(async () =>
+        {
+            using var client = new TcpClient();
+            await client.ConnectAsync("127.0.0.1", new Uri(node).Port)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return client.Connected;
+        })));
 
     /// <summary>Runs a command with a secret.</summary>
     public static Task<CliResult> RunAsync(string secret, params string[] arguments) =>

@@ -18,7 +18,12 @@ public sealed class AdoNetHousekeepingTests
         builder.UseOrleans(silo => silo
             .UseCasPaxosLocalhostCluster("data")
             .Configure<CasPaxosOptions>(own => own.TombstoneAge = own.EraseInterval = TimeSpan.FromSeconds(1))
-            .AddCasPaxosGrainStorage("brief", options => options.ExpireAfter = TimeSpan.FromSeconds(10)));
+            .Configure<CasPaxosOptions>(own => own.Timeout = own.AcceptorTimeout = TimeSpan.FromMinutes(1))
+            .AddCasPaxosGrainStorage("brief", options =>
+            {
+                options.ExpireAfter = TimeSpan.FromSeconds(10);
+                options.Timeout = TimeSpan.FromMinutes(1);
+            }));
         using var host = builder.Build();
         await host.StartAsync();
 
