@@ -2,7 +2,6 @@ using CasPaxos.Acceptors;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Testing;
 using Npgsql;
-using static CasPaxos.Postgres.Tests.TestAcceptor;
 using static CasPaxos.Testing.Acceptors.AcceptorCalls;
 
 namespace CasPaxos.Postgres.Tests;
