@@ -7,6 +7,7 @@ using CasPaxos.Orleans.Health;
 using CasPaxos.Partitions;
 using CasPaxos.Postgres;
 using CasPaxos.Registers;
+using CasPaxos.Registers.ChangeLogs;
 using CasPaxos.Registers.Databases;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Membership;
@@ -51,6 +52,17 @@ internal sealed class DirectService : IRegisterService
 
     /// <summary>Returns the store at the address of a member; null if there are no credentials for it.</summary>
     public NewMember? FindMember(string address) => _cluster.Members.FindNew(address);
+
+    /// <summary>Returns a member's database as this command reaches it, which may be under another address.</summary>
+    /// <param name="address">The address in the configuration.</param>
+    public NewMember? FindDatabase(string address)
+    {
+        var now = _registers.Configuration;
+        var slots = _cluster.Open(now);
+        var store = now.All.ToList().Where(slot => now.Members[slot].Address == address)
+            .Select(slot => slots[slot]?.Store).FirstOrDefault();
+        return store is IChangeLogStore ? new(store, _cluster.Members.Servers) : null;
+    }
 
     /// <summary>Returns the store of a node; null if there are no credentials for nodes.</summary>
     public NewMember? FindNode(string address) =>
