@@ -181,6 +181,7 @@ internal sealed class EntryReader(RootRegister register)
                 download = new Download(manifest, await DownloadAsync(manifest, cancellationToken)
                     ?? throw await ExplainGapAsync(root, Math.Max(from, batch.Start.Index), cancellationToken));
                 _download.SetTarget(download);
+                Context.Kept?.Add(download);
             }
 
             content = download.Bytes;

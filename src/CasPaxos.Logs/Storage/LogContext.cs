@@ -19,6 +19,11 @@ internal sealed class LogContext(
 
     public event Action<string, Exception>? BackgroundFailed;
 
+    /// <summary>
+    /// Null outside the simulator. There it keeps what is cached weakly, or a garbage collection would change the run.
+    /// </summary>
+    public ICollection<object>? Kept { get; init; }
+
     public DateTimeOffset UtcNow => registers.Time.GetUtcNow();
 
     public IRegisterClient Registers => registers;

@@ -93,7 +93,10 @@ internal sealed class LogRun
             InlineBytesMax = _random.Pick([100, 190]),
             ReservesUploads = _reserves,
         };
-        var context = new LogContext(client, new PartStore(client, client), options, threads, _random.NextGuid);
+        var context = new LogContext(client, new PartStore(client, client), options, threads, _random.NextGuid)
+        {
+            Kept = [],
+        };
         var log = new LogClient(context, coordinator: null).GetLog(Name);
         return new(threads, client, log, new(log, _judge, _random, seconds => PauseAsync(client, seconds))
         {
