@@ -9,10 +9,12 @@ folder=$([ "$(id -u)" = 0 ] && echo /opt || echo "$HOME/.local/share")/caspaxos-
 
 # The packages may need a newer C library than this system has, so the programs run with the one that comes with them.
 install_mariadb() {
-    local apt=$folder/apt root=$folder/mariadb libraries package program
+    local apt=$folder/apt root=$folder/mariadb libraries package program mirror
+    # shellcheck disable=SC2016 # apt-get expands the field.
+    mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p)
+    [ -n "$mirror" ] || { echo "apt knows no mirror of Debian. Add one, and run apt-get update." >&2 && exit 1; }
     mkdir -p "$apt"/{lists,archives}/partial "$apt/none" "$root/bin"
-    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian stable main" \
-        >"$apt/sources.list"
+    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror stable main" >"$apt/sources.list"
     local options=(
         -qq -o "Dir::Etc::SourceList=$apt/sources.list" -o "Dir::Etc::SourceParts=$apt/none"
         -o "Dir::State::Lists=$apt/lists" -o Dir::State::status=/dev/null -o "Dir::Cache=$apt"
