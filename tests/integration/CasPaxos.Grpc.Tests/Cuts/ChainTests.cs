@@ -48,7 +48,7 @@ public sealed class ChainTests : IAsyncLifetime
             await Eventually.HoldsAsync(async () =>
                 round > 0 || await _cluster.Client.EraseAsync(new("m/0010")) == ErasureResult.Erased);
             await (round == 3 ? BeginAsync(_keeper.State) : Task.CompletedTask);
-            moments[await StepAsync()] = new(values);
+            moments[await (round == 0 ? StepFromAllNodesAsync() : StepAsync())] = new(values);
         }
 
         var folder = await ListAsync();
@@ -78,7 +78,7 @@ public sealed class ChainTests : IAsyncLifetime
         while (moments.Count < 70)
         {
             var least = Volatile.Read(ref acknowledged);
-            moments.Add((await StepAsync(), least));
+            moments.Add((await (moments.Count == 0 ? StepFromAllNodesAsync() : StepAsync()), least));
         }
 
         await stop.CancelAsync();
@@ -102,7 +102,7 @@ public sealed class ChainTests : IAsyncLifetime
     public async Task The_chain_goes_on_after_an_outage_of_the_storage_and_begins_again_after_a_loss_or_a_new_key()
     {
         var values = await StartAsync("nnn");
-        await StepAsync();
+        await StepFromAllNodesAsync();
         var (own, away) = (Directory.GetDirectories(Place).Single(), _folder.PathOf("away"));
         Directory.Move(own, away);
         await File.WriteAllTextAsync(own, "A file in place of the folder refuses all writes.");
@@ -280,6 +280,23 @@ public sealed class ChainTests : IAsyncLifetime
         });
         return _keeper.State.Head!.Id;
     }
+
+    /// <summary>
+    /// Takes the first step. On a busy machine, the base may miss a node, and a second base would follow. The chain
+    /// then begins anew in an empty place.
+    /// </summary>
+    private Task<string> StepFromAllNodesAsync() => Eventually.ReachedAsync(
+        async () =>
+        {
+            if (_keeper.State.Head is not null)
+            {
+                await BeginAsync(new ChainState());
+                Directory.Delete(Place, recursive: true);
+            }
+
+            return await StepAsync();
+        },
+        _ => _keeper.State.Head!.Stores.Count == 3);
 
     private async Task<ChainFolder> ListAsync() => new(await _store.ListAsync("", default));
 
