@@ -20,7 +20,8 @@ public sealed class BulkTests
     {
         await using var cluster = await CutCluster.StartAsync("nnn");
         await cluster.StopAsync(2);
-        var keys = (await cluster.FillAsync(20)).Keys.Select(key => new RegisterKey(key)).ToList();
+        await cluster.WithoutAsync(missing: 2, () => cluster.FillAsync(20));
+        var keys = (await cluster.BallotsAsync(slot: 0, "m/")).Keys.Select(key => new RegisterKey(key)).ToList();
         await cluster.StartAsync(2);
         var (source, target) = (JournalOf(cluster, slot: 0), JournalOf(cluster, slot: 2));
         await Eventually.HoldsAsync(
@@ -62,7 +63,7 @@ public sealed class BulkTests
     {
         await using var cluster = await FillAsync(50);
         await cluster.StopAsync(1);
-        await cluster.PutAsync("m/0007", "missed");
+        await cluster.WithoutAsync(missing: 1, () => cluster.PutAsync("m/0007", "missed"));
         await cluster.StartAsync(1);
         await Eventually.HoldsAsync(async () => await Record.ExceptionAsync(() => cluster.BallotsAsync(1)) is null);
         var before = await cluster.BallotsAsync(slot: 0, "m/");
@@ -98,7 +99,7 @@ public sealed class BulkTests
     {
         await using var cluster = await FillAsync(50);
         await cluster.StopAsync(1);
-        await cluster.PutAsync("m/0007", "missed");
+        await cluster.WithoutAsync(missing: 1, () => cluster.PutAsync("m/0007", "missed"));
         await cluster.StartAsync(1);
         await Eventually.HoldsAsync(async () => await Record.ExceptionAsync(() => cluster.BallotsAsync(1)) is null);
         var ballot = new Ballot(Ballot.CounterAt(DateTimeOffset.UtcNow.AddMinutes(1)), new(Guid.NewGuid()));

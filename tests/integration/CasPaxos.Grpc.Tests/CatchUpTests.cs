@@ -15,9 +15,12 @@ public sealed class CatchUpTests
         await cluster.FillAsync(300);
         await WholeAsync(cluster, slot: 2);
         await cluster.StopAsync(2);
-        await cluster.FillAsync(40);
-        await cluster.PutAsync("large", new string('v', 5_000_000));
-        await cluster.ApplyAsync("m/0299", new Change.Delete(null));
+        await cluster.WithoutAsync(missing: 2, async () =>
+        {
+            await cluster.FillAsync(40);
+            await cluster.PutAsync("large", new string('v', 5_000_000));
+            await cluster.ApplyAsync("m/0299", new Change.Delete(null));
+        });
         var expected = await cluster.BallotsAsync(slot: 0);
 
         await cluster.StartAsync(2);

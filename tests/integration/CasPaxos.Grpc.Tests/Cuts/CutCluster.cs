@@ -158,6 +158,22 @@ internal sealed class CutCluster : IAsyncDisposable
         return catchUp;
     }
 
+    /// <summary>
+    /// Does work whose writes a slot misses for certain. If it is only stopped and started again, a late request may
+    /// still reach it.
+    /// </summary>
+    public async Task WithoutAsync(int missing, Func<Task> work)
+    {
+        var usual = Client;
+        Client = new RegisterClient(
+            usual.Configuration,
+            [.. _kinds.Select(IAcceptor (_, slot) => slot == missing ? new MissingAcceptor("away") : AcceptorOf(slot))],
+            new ChangeCatalog(32 * 1024 * 1024),
+            new RegisterClientOptions { Timeout = TimeSpan.FromMinutes(1) });
+        await work();
+        Client = usual;
+    }
+
     public async Task ApplyAsync(string key, Change change) =>
         Assert.IsType<Outcome.Applied>(await Client.ExecuteAnyAsync(new(key), change, timeout: null, default));
 
