@@ -40,7 +40,7 @@ public sealed class CatchUpTests
         await cluster.StopAsync(2);
         await cluster.FillAsync(1_100);
         await cluster.StartAsync(2);
-        await Eventually.HoldsAsync(async () => (await cluster.BallotsAsync(slot: 2)).Count > 0);
+        await Eventually.HoldsAsync(async () => await Record.ExceptionAsync(() => cluster.BallotsAsync(2)) is null);
         await cluster.StopAsync(1);
 
         await WholeAsync(cluster, slot: 2);
