@@ -49,15 +49,19 @@ public sealed class CostTests(ITestOutputHelper output)
 
         await Eventually.ReachedAsync(() => PartsAsync(_cluster.Registers, log), static parts => parts.Count == 300);
         await _cluster.Open().GetStateAsync(); // Repairs an acceptor that lags.
-        var before = _cluster.Acceptors.Select(static acceptor => acceptor.Counts).ToList();
 
-        var page = await _cluster.Open().ReadPageAsync(250, maxCount: 5);
+        // An acceptor that lags may still get earlier requests. What the page itself costs shows in every count.
+        await Eventually.ReachedAsync(CountAsync, static most => most.RootRequests <= 2 && most.ScannedRows <= 8);
 
-        Assert.Equal(Numbers(250, 255), page.Entries.Select(Text));
-        foreach (var (old, now) in before.Zip(_cluster.Acceptors.Select(static acceptor => acceptor.Counts)))
+        async Task<(long RootRequests, long ScannedRows)> CountAsync()
         {
-            Assert.InRange(now.RootRequests - old.RootRequests, 0, 2); // One may be a late request of the line above.
-            Assert.InRange(now.ScannedRows - old.ScannedRows, 0, 8);
+            var before = _cluster.Acceptors.Select(static acceptor => acceptor.Counts).ToList();
+            var page = await _cluster.Open().ReadPageAsync(250, maxCount: 5);
+            Assert.Equal(Numbers(250, 255), page.Entries.Select(Text));
+            var counts = before.Zip(_cluster.Acceptors.Select(static acceptor => acceptor.Counts)).ToList();
+            return (
+                counts.Max(static one => one.Second.RootRequests - one.First.RootRequests),
+                counts.Max(static one => one.Second.ScannedRows - one.First.ScannedRows));
         }
     }
 

@@ -27,7 +27,7 @@ public sealed class PackingTests
 
         Assert.Equal(MemoryLogs.Numbers(50, 102), await MemoryLogs.TextsAsync(logs.Open(name), from: 50));
         Assert.Equal(1_025_600, (await logs.Open(name).ReadAsync(101).SingleAsync()).Offset);
-        Assert.Equal(does, logs.Acceptors[0].Counts.Bytes < 100_000);
+        Assert.Equal(does, logs.Acceptors.Max(static acceptor => acceptor.Counts.Bytes) < 100_000);
     }
 
     [Fact]
