@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using CasPaxos.Testing;
 using CasPaxos.Testing.Clocks;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -139,7 +140,9 @@ public sealed class KilledClusterTests
 
         Assert.True(await KilledCluster.ListensAsync(silo, CancellationToken.None));
         listener.Stop();
-        Assert.False(await KilledCluster.ListensAsync(silo, CancellationToken.None));
+
+        // A process that another test is starting holds a copy of the socket until its program is loaded.
+        await Eventually.HoldsAsync(async () => !await KilledCluster.ListensAsync(silo, CancellationToken.None));
     }
 
     private async Task LookAsync(int seconds)
