@@ -259,7 +259,8 @@ public abstract class MembershipContract(RegisterDatabases databases)
     /// <summary>Counts the clusters in the databases that contain a sign of life of a silo.</summary>
     private async Task<int> CountAliveAsync(SiloAddress silo)
     {
-        var client = new RegisterClient(Postgres.Cluster.Configuration, Postgres.Cluster.Acceptors);
+        var client = new RegisterClient(
+            Postgres.Cluster.Configuration, Postgres.Cluster.Acceptors, options: PatientOptions.Client);
         var page = await client.ListAsync("membership/", limit: RegisterPage.Max);
         return page.Registers.Count(register =>
             register.Key.Text.EndsWith($"/alive/{silo.ToParsableString()}", StringComparison.Ordinal));

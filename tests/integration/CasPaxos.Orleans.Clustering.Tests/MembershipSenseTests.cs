@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Registers;
+using CasPaxos.Testing;
 using Orleans.Configuration;
 
 namespace CasPaxos.Orleans.Clustering.Tests;
@@ -129,7 +130,8 @@ public sealed class MembershipSenseTests
         await using var table = Make.Table(postgres, name);
         var silo = Make.Silo(SiloStatus.Active);
         Assert.True(await table.InsertRow(silo, (await table.ReadAll()).Version.Next()));
-        var client = new RegisterClient(postgres.Cluster.Configuration, postgres.Cluster.Acceptors);
+        var client = new RegisterClient(
+            postgres.Cluster.Configuration, postgres.Cluster.Acceptors, options: PatientOptions.Client);
         await client.PutAsync(new MembershipKeys("a service", name).AliveOf(silo.SiloAddress), "soon"u8.ToArray());
 
         var (read, _) = Assert.Single((await table.ReadAll()).Members);
@@ -144,7 +146,8 @@ public sealed class MembershipSenseTests
         RegisterDatabases.Need();
         await using var postgres = await RegisterDatabases.StartAsync();
         await using var silos = await RegisterDatabases.StartSilosAsync(postgres);
-        var databases = new RegisterClient(postgres.Cluster.Configuration, postgres.Cluster.Acceptors);
+        var databases = new RegisterClient(
+            postgres.Cluster.Configuration, postgres.Cluster.Acceptors, options: PatientOptions.Client);
         var key = new MembershipKeys(SiloProcessCluster.ClusterId, SiloProcessCluster.ClusterId).Table;
         var good = Assert.IsType<Outcome.Applied>(await databases.GetAsync(key)).Current.Payload.ToArray();
 

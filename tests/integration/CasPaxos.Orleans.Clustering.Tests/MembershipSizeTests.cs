@@ -116,7 +116,8 @@ public sealed class MembershipSizeTests(RegisterDatabases databases, ITestOutput
         RegisterDatabases.Need();
         var name = Make.Name();
         await using var table = Make.Table(Postgres, name);
-        var client = new RegisterClient(Postgres.Cluster.Configuration, Postgres.Cluster.Acceptors);
+        var client = new RegisterClient(
+            Postgres.Cluster.Configuration, Postgres.Cluster.Acceptors, options: PatientOptions.Client);
         var key = Keys(name).Table;
         var put = (Outcome.Applied)await client.PutAsync(key, Encoding.UTF8.GetBytes(text));
 
@@ -147,7 +148,8 @@ public sealed class MembershipSizeTests(RegisterDatabases databases, ITestOutput
 
     private async Task<ReadOnlyMemory<byte>> ReadAsync(string cluster)
     {
-        var client = new RegisterClient(Postgres.Cluster.Configuration, Postgres.Cluster.Acceptors);
+        var client = new RegisterClient(
+            Postgres.Cluster.Configuration, Postgres.Cluster.Acceptors, options: PatientOptions.Client);
         return ((Outcome.Applied)await client.GetAsync(Keys(cluster).Table)).Current.Payload;
     }
 

@@ -71,7 +71,7 @@ public abstract class GrainSuite(SharedDatabases databases, bool service) : IAsy
     private async Task<List<string>> ListAsync()
     {
         var cluster = databases.Postgres.Cluster;
-        var client = new RegisterClient(cluster.Configuration, cluster.Acceptors);
+        var client = new RegisterClient(cluster.Configuration, cluster.Acceptors, options: PatientOptions.Client);
         var page = await client.ListAsync($"grains/{Cluster.ServiceId}/");
         return [.. page.Registers.Select(register => register.Key.Text.Split('/', 3)[2])];
     }

@@ -79,12 +79,12 @@ public sealed class AmbientTransactionTests(StorageServer shared)
 
         await using var cluster = await RollBackAsync(flow, async () =>
         {
-            var opened = await PostgresCluster.OpenAsync([source]);
+            var opened = await PostgresCluster.OpenAsync([source], PatientOptions.Acceptors);
             Assert.IsType<Outcome.Applied>(await ClientOf(opened).PutAsync(key, "kept"u8.ToArray()));
             return opened;
         });
 
-        await using var other = await PostgresCluster.OpenAsync([database]);
+        await using var other = await PostgresCluster.OpenAsync([database], PatientOptions.Acceptors);
         Assert.True(Assert.IsType<Outcome.Applied>(await ClientOf(other).GetAsync(key)).Current.Exists);
     }
 

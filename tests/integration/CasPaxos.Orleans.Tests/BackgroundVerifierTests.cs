@@ -53,7 +53,8 @@ public sealed class BackgroundVerifierTests : IAsyncLifetime
         var cluster = _service.Postgres.Cluster;
         var client = new RegisterClient(
             cluster.Configuration,
-            [cluster.Acceptors[0], new Registers.Slots.MissingAcceptor("away"), cluster.Acceptors[2]]);
+            [cluster.Acceptors[0], new Registers.Slots.MissingAcceptor("away"), cluster.Acceptors[2]],
+            options: PatientOptions.Client);
         await Task.WhenAll(
             Enumerable.Range(0, registers).Select(i => client.Register<int>(new RegisterKey($"{i}")).WriteAsync(i)));
     }

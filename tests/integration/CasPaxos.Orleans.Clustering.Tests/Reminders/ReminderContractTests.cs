@@ -162,7 +162,8 @@ public sealed class ReminderContractTests(RegisterDatabases databases) : IDispos
         using var table = await TableAsync("formats");
         var (grain, neighbour) = (Grain("g"), Grain("h"));
         await table.UpsertRow(Reminder(neighbour, "r"));
-        var client = new RegisterClient(Postgres.Cluster.Configuration, Postgres.Cluster.Acceptors);
+        var client = new RegisterClient(
+            Postgres.Cluster.Configuration, Postgres.Cluster.Acceptors, options: PatientOptions.Client);
         var key = new RegisterKey($"reminders/formats/{grain.GetUniformHashCode():x8}/kind%2Fg/r");
         var put = (Outcome.Applied)await client.PutAsync(key, Encoding.UTF8.GetBytes("{\"format\":3}"));
 
@@ -191,7 +192,8 @@ public sealed class ReminderContractTests(RegisterDatabases databases) : IDispos
         using var table = await TableAsync("strange", log: log);
         var grain = Grain("g");
         await table.UpsertRow(Reminder(grain, "good"));
-        var client = new RegisterClient(Postgres.Cluster.Configuration, Postgres.Cluster.Acceptors);
+        var client = new RegisterClient(
+            Postgres.Cluster.Configuration, Postgres.Cluster.Acceptors, options: PatientOptions.Client);
         var prefix = $"reminders/strange/{grain.GetUniformHashCode():x8}/kind%2Fg/";
         var good = Encoding.UTF8.GetString(
             ((Outcome.Applied)await client.GetAsync(new RegisterKey($"{prefix}good"))).Current.Payload.Span);
