@@ -32,9 +32,14 @@ public sealed class FailureTests : IAsyncLifetime
         var acceptor = cluster.Acceptors[0];
         await acceptor.AskAsync(AcceptCall("before", B(1), "v"));
 
-        _proxy.Mode = ProxyMode.CutBeforeReply;
+        // The proxy cannot tell a request from HTTP/2's own frames, so the node says when to cut.
+        _nodes.Nodes[0].Asked = _ =>
+        {
+            _proxy.Mode = ProxyMode.Refuse;
+            return Task.CompletedTask;
+        };
         var cut = await FailAsync(acceptor, "cut");
-        _proxy.Mode = ProxyMode.Refuse;
+        await Eventually.HoldsAsync(() => Task.FromResult(_nodes.Nodes[0].Count == 2));
         await Assert.ThrowsAsync<AcceptorUnavailableException>(() => acceptor.AskAsync(ReadCall("a")));
         var refused = await FailAsync(acceptor, "refused");
 
