@@ -197,11 +197,6 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
             cancellationToken,
             onAnyServer: true);
 
-    public Task<bool> ServesAsync(CancellationToken cancellationToken) => _pool.UseAsync(
-        _witnessRoom,
-        session => IMarkedStore.ServesAsync(new AdoNetMarks(session, _guard, _replica)),
-        cancellationToken);
-
     /// <inheritdoc cref="SlotMarks.SettleAsync"/>
     public Task SettleAsync() => _marks.SettleAsync();
 

@@ -101,7 +101,12 @@ internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetL
     /// <remarks>Without a start, the replica must ask the others before it serves.</remarks>
     public Task ConfirmPromotionAsync(Guid incarnation, CancellationToken cancellationToken) => WriteAsync(
         session => _replica.ChangeAsync(session.Tables, head => head.State.Store.Incarnation == incarnation
-            ? head.State with { Lineage = session.Server.Lineage, Start = null }
+            ? head.State with
+            {
+                Lineage = session.Server.Lineage,
+                Start = null,
+                ProvedStart = session.Server.StartToProve,
+            }
             : throw new ClusterException($"{Place} holds another replica now.")),
         cancellationToken);
 

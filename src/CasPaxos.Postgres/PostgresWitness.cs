@@ -29,31 +29,25 @@ internal sealed class PostgresWitness(
         ? $"{place} does not let this login store the marks of other replicas: GRANT caspaxos_eraser TO the login."
         : null;
 
-    public Task<IReadOnlyList<OpeningMark>> HearAsync(
-        Guid other, OpeningMark? mark, CancellationToken cancellationToken) =>
-        UseAsync(connection => HearAsync(connection, other, mark, cancellationToken), cancellationToken);
-
-    public Task<bool> ServesAsync(CancellationToken cancellationToken) => UseAsync(
-        connection => IMarkedStore.ServesAsync(new PostgresMarks(connection, incarnation, cancellationToken)),
-        cancellationToken);
+    public async Task<IReadOnlyList<OpeningMark>> HearAsync(
+        Guid other, OpeningMark? mark, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await _pool.Value.UseAsync(
+                connection => HearAsync(connection, other, mark, cancellationToken), cancellationToken);
+        }
+        catch (Exception failure) when (PostgresFailures.IsStorageTrouble(failure))
+        {
+            throw PostgresFailures.Describe(place, failure, sent: true);
+        }
+    }
 
     public void Dispose()
     {
         if (_pool.IsValueCreated)
         {
             _pool.Value.Dispose();
-        }
-    }
-
-    private async Task<T> UseAsync<T>(Func<NpgsqlConnection, Task<T>> step, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await _pool.Value.UseAsync(step, cancellationToken);
-        }
-        catch (Exception failure) when (PostgresFailures.IsStorageTrouble(failure))
-        {
-            throw PostgresFailures.Describe(place, failure, sent: true);
         }
     }
 

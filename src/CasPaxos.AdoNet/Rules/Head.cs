@@ -36,7 +36,7 @@ internal sealed record HeadState(Guid ClusterId, StoreState Store)
     /// <summary>The start of the server in which the replica may serve; null if it must ask the others first.</summary>
     public string? Start { get; init; }
 
-    /// <summary>The start of its init or its last rejoin; null unless the server hides its history (rule R8).</summary>
+    /// <summary>The start of its init, rejoin or confirmation, if the server hides its history (rule R8).</summary>
     public string? ProvedStart { get; init; }
 
     /// <summary>The latest opening in which the replica has served; null before the first.</summary>

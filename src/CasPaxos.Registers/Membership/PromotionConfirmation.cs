@@ -8,7 +8,7 @@ namespace CasPaxos.Registers.Membership;
 /// <summary>
 /// Lets a promoted standby serve on the word of an operator, when no quorum is left for a refill. This is the
 /// confirmation of a copy of rule 5. It works without a quorum. Marks can show that the standby lacks commits, but not
-/// that it has all of them.
+/// that it has all of them. Any start of a server that hides its history counts as a promotion (rule R8).
 /// </summary>
 /// <param name="stores">Stores of the cluster. They are closed at the end.</param>
 /// <param name="find">Finds the others.</param>
@@ -39,11 +39,12 @@ internal sealed class PromotionConfirmation(IReadOnlyList<ISlotStore> stores, Fi
         }
         while (found.HasNew);
 
-        var usable = SlotSet.Of(members.Keys.Where(one => FindProblem(one) is null));
+        var usable = SlotSet.Of(members.Keys.Where(one => FindProblem(one) is null && !members[one].IsSpent));
         var facts = members.GetValueOrDefault(slot)
             ?? throw new ClusterException($"The cluster has no replica {slot}.");
         var (member, team) = (configuration.Members[slot], configuration.TeamOf(slot));
-        if (facts is not { Problem: null, Identity.IsPromoted: true, Opening: { } opening }
+        if (facts is not { Problem: null, Identity: not null, Opening: { } opening }
+            || !(facts.Identity.IsPromoted || (opening.IsUnproved && facts.Identity.Displaced is null))
             || facts.Identity.Incarnation != member.Incarnation
             || found.Find(configuration, member, slot) is not IRefillableStore store)
         {

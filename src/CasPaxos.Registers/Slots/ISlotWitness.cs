@@ -12,10 +12,6 @@ internal interface ISlotWitness
     /// <summary>Says why this slot does not store the marks of another, although it answers; null if it does.</summary>
     string? FindWarning(Guid other) => null;
 
-    /// <summary>False for a database that has not been admitted since its server started.</summary>
-    /// <exception cref="AcceptorUnavailableException">The slot did not answer, or cannot write.</exception>
-    Task<bool> ServesAsync(CancellationToken cancellationToken) => Task.FromResult(true);
-
     /// <summary>Reports a mark of another slot, and returns the marks that this slot already knew of it.</summary>
     /// <param name="other">The other slot's incarnation.</param>
     /// <param name="mark">A mark that is durable at the other slot; null to report none.</param>
@@ -71,12 +67,4 @@ internal interface IMarkedStore
     /// <summary>Raises the mark of the current opening.</summary>
     /// <returns>The mark, which is now durable.</returns>
     Task<OpeningMark> RaiseAsync();
-
-    /// <summary>Answers <see cref="ISlotWitness.ServesAsync"/>. A rejoin needs writes, so it makes one.</summary>
-    static async Task<bool> ServesAsync(IMarkedStore store)
-    {
-        var serves = await store.ReadAsync() is { Serves: true, PutBack: null };
-        await (serves ? store.RaiseAsync() : Task.CompletedTask);
-        return serves;
-    }
 }

@@ -2,6 +2,8 @@ using System.Collections.Concurrent;
 using CasPaxos.Acceptors;
 using CasPaxos.Partitions;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.Databases;
+using CasPaxos.Rejoining;
 
 namespace CasPaxos.Registers.Slots;
 
@@ -42,7 +44,6 @@ internal sealed class SlotMarks(
     private readonly CancellationTokenSource _end = new();
     private readonly HashSet<Guid> _told = []; // The slots that know the latest mark.
     private readonly MarkFailures _failures = new();
-    private readonly UnprovedStart _unproved = new(incarnation, patience);
     private OpeningMark? _mark;
     private int _news;
     private int _running;
@@ -102,9 +103,8 @@ internal sealed class SlotMarks(
 
             switch (verdict)
             {
-                case OpeningVerdict.Serve
-                    when opening.IsUnproved && await _unproved.MustRejoinAsync(members, others(), answers.Count):
-                    return UnprovedStart.Reason;
+                case not OpeningVerdict.Refuse when opening.IsUnproved && RejoinRules.NeedsProof(members, incarnation):
+                    return Unproved;
                 case OpeningVerdict.Serve:
                     await store.ServeAsync();
                     break;
@@ -186,12 +186,15 @@ internal sealed class SlotMarks(
         "the original data still exists, start the server with the original. Otherwise replace the replica by a new " +
         "member with an empty store.";
 
+    private const string Unproved =
+        "its server was started, and cannot show whether it was promoted. " + DatabaseFailures.HowToRefill;
+
     private static string NameMissing(int votes, Configuration? members) => votes == 1 ? "one more replica has"
         : members?.Halves[0].IsWeighted == true ? $"further replicas with {votes} votes have"
         : $"{votes} more replicas have";
 
     /// <summary>True if a slot has not answered. An answer that this process cannot read is not silence.</summary>
-    public static bool IsSilence(Exception failure) => failure is TimeoutException or OperationCanceledException
+    private static bool IsSilence(Exception failure) => failure is TimeoutException or OperationCanceledException
         or AcceptorUnavailableException { InnerException: not InvalidCastException };
 
     private async Task CarryBrieflyAsync()

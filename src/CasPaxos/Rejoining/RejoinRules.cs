@@ -2,7 +2,7 @@ using CasPaxos.Reconfiguration;
 
 namespace CasPaxos.Rejoining;
 
-/// <summary>Decides whether a database may rejoin, and with which step (rules R1 to R4).</summary>
+/// <summary>Decides whether a database may rejoin, and with which step (rules R1 to R4, and R8).</summary>
 internal static class RejoinRules
 {
     /// <summary>Says why a database must not rejoin as a slot; null if it may.</summary>
@@ -44,6 +44,13 @@ internal static class RejoinRules
     /// <summary>True if a configuration lets a slot rejoin while all others serve.</summary>
     public static bool IsPossible(Configuration current, int slot) => IsStable(current, slot)
         && current.IsReadQuorum(SourcesOf(current, slot)) && current.Halves[0].IsScanQuorum(SourcesOf(current, slot));
+
+    /// <summary>True if a start that may have been a promotion needs a rejoin or an operator (rule R8).</summary>
+    /// <remarks>A store that is no member has not voted. An only replica has nothing to be compared with.</remarks>
+    /// <param name="current">The newest configuration; null if none is known.</param>
+    /// <param name="incarnation">The database.</param>
+    public static bool NeedsProof(Configuration? current, Guid incarnation) =>
+        current?.FindSlot(incarnation) is not null && current.All.Count > 1;
 
     /// <summary>Returns the claim under which a database rejoins: its own if that still holds, or a new one.</summary>
     /// <param name="found">The database.</param>

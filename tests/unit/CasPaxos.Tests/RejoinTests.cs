@@ -5,7 +5,7 @@ using static CasPaxos.Tests.Make;
 
 namespace CasPaxos.Tests;
 
-/// <summary>When a database may rejoin, and what becomes of its rows (rules R1, R2, R3, R4 and R5).</summary>
+/// <summary>When a database may rejoin, and what becomes of its rows (rules R1, R2, R3, R4, R5 and R8).</summary>
 public sealed class RejoinTests
 {
     private static readonly RegisterKey Key = new("r");
@@ -33,6 +33,16 @@ public sealed class RejoinTests
         AssertObstacle("no quorum", new(Cluster(3, prepare: 3, accept: 1, epoch: 4)), Standby);
         AssertObstacle("no quorum", new(Three.Configuration.BeginWeighing([1, 3, 1]).Finish(default)), Standby);
         Assert.Equal([0, 2, 3, 4], RejoinRules.SourcesOf(Cluster(5), 1).ToList());
+    }
+
+    [Fact]
+    public void An_unproved_start_of_a_member_needs_proof_also_where_no_rejoin_is_possible()
+    {
+        Configuration[] all = [Three.Configuration, Cluster(2), Three.Begin(new(Id(6), "ada"), Store(7)).Configuration];
+
+        Assert.All(all, static one => Assert.True(RejoinRules.NeedsProof(one, one.Incarnations[1])));
+        Assert.False(RejoinRules.NeedsProof(Three.Configuration, Id(99)));
+        Assert.False(RejoinRules.NeedsProof(Cluster(1), Cluster(1).Incarnations[0]));
     }
 
     [Fact]

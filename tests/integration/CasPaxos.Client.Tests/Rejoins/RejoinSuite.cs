@@ -147,7 +147,7 @@ public abstract class RejoinSuite(DatabaseProduct product)
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task A_server_that_hides_its_history_rejoins_after_a_start_unless_the_outage_was_common()
+    public async Task A_server_that_hides_its_history_serves_after_a_start_only_by_a_rejoin_or_a_confirmation()
     {
         await using var cluster = await StartAsync(product, isAurora: true);
         using var rejoiner = cluster.NewRejoiner();
@@ -156,18 +156,20 @@ public abstract class RejoinSuite(DatabaseProduct product)
         await cluster.PutAsync("kept", "v");
 
         await cluster[1].Server.RestartAsync();
-        await Eventually.ReachedAsync(
-            () => cluster.ProblemOfAsync(1), static problem => problem?.Contains("cannot show whether") == true);
+        await IsUnprovedAsync(1);
         await RunAsync(rejoiner);
         await cluster.RejoinedAsync(1, before[1]);
 
-        await Task.WhenAll(cluster[0].Server.KillAsync(), cluster[1].Server.KillAsync());
-        await cluster[1].Server.RestartAsync();
+        await Task.WhenAll(cluster[0].Server.RestartAsync(), cluster[1].Server.RestartAsync());
+        await Task.WhenAll(IsUnprovedAsync(0), IsUnprovedAsync(1));
+        Assert.Contains("confirm-promotion --slot 0", (await Cli.RunAsync(["status", .. cluster.Direct])).Text);
+        await cluster.SucceedAsync("cluster", "confirm-promotion", "--slot", "1", "--accept-loss");
         Assert.Equal("v", await cluster.GetAsync("kept"));
         Assert.Equal(2, (await cluster.ReadRecordAsync()).Configuration.Epoch);
-
-        await cluster[0].Server.RestartAsync();
         await cluster.SucceedAsync("cluster", "refill", "--slot", "0");
+
+        Task IsUnprovedAsync(int slot) => Eventually.ReachedAsync(
+            () => cluster.ProblemOfAsync(slot), static problem => problem?.Contains("cannot show whether") == true);
     }
 
     [Fact]

@@ -118,9 +118,6 @@ internal class ModelAcceptor : IAcceptor, ISlotWitness, IDisposable
         },
         cancellationToken);
 
-    public Task<bool> ServesAsync(CancellationToken cancellationToken) =>
-        Seat.Link.CallAsync("Serves", () => Seat.Use().PutBack is null && Server.Serves, cancellationToken);
-
     /// <summary>Runs a request on the server, once the shipped code has let the store serve.</summary>
     /// <param name="what">Its name in a trace.</param>
     /// <param name="writes">True if a mark must follow it.</param>

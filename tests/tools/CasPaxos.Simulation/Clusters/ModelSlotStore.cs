@@ -72,7 +72,8 @@ internal sealed class ModelSlotStore(Cluster cluster, ServerLink link, int numbe
         disk =>
         {
             RequireIncarnation(incarnation);
-            return disk with { Identity = disk.Identity! with { Displaced = null, IsPromoted = false } };
+            var identity = disk.Identity! with { Displaced = null, IsPromoted = false };
+            return disk with { Identity = identity, ProvedOpening = Server.Opening };
         },
         cancellationToken);
 

@@ -67,15 +67,15 @@ internal static class RejoinMutants
             new Patch(Job, "await proof.AskSilosAsync(quorum, found, find, stop);", "")),
         new(
             "unproved-start-counts-as-restart",
-            "A server that cannot show its history serves by its marks, although it could rejoin (rule R8).",
+            "A server that cannot show its history serves by its marks (rule R8).",
             new Patch("client/SlotMarks.cs", "when opening.IsUnproved &&", "when opening.Serves &&"))
         {
             From = 5,
         },
         new(
-            "lost-answer-counts-as-outage",
-            "One lost answer of another replica lets the marks decide about an unproved start (rule R8).",
-            new Patch("client/UnprovedStart.cs", ">= OutageAfter", ">= TimeSpan.Zero"))
+            "silence-admits-unproved-start",
+            "While another replica is silent, the marks decide about an unproved start (rule R8).",
+            new Patch("client/SlotMarks.cs", ".IsUnproved &&", ".IsUnproved && answers.Count == others().Count &&"))
         {
             From = 5,
         },

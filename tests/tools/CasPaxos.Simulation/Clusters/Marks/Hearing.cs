@@ -80,7 +80,5 @@ internal sealed class Hearing(ClientWorld world, Guid own, Configuration members
         public Task<IReadOnlyList<OpeningMark>> HearAsync(
             Guid other, OpeningMark? mark, CancellationToken cancellationToken) =>
             hearing.HearAsync(incarnation, mark, witness.HearAsync(other, mark, cancellationToken));
-
-        public Task<bool> ServesAsync(CancellationToken cancellationToken) => witness.ServesAsync(cancellationToken);
     }
 }

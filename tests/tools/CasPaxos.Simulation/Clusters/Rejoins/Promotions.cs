@@ -24,7 +24,6 @@ internal sealed class Promotions(Cluster cluster, RejoinJudge judge) : IClusterA
             // With five replicas, two may be out. Neither can rejoin then.
             var others = judge.Voting.Except(default(SlotSet).With(Math.Max(0, slot)));
             if (slot >= 0 && cluster.Servers[slot].Disk.Identity is not null && cluster.Newest.IsReadQuorum(others)
-                && !(cluster.Servers[slot].HidesHistory && IsOutageCommon(slot))
                 && (others.Count == cluster.Servers.Count - 1 ? judge.Voting.Contains(slot) || slot == rejoining
                     : _random.Chance(0.001)))
             {
@@ -35,9 +34,6 @@ internal sealed class Promotions(Cluster cluster, RejoinJudge judge) : IClusterA
 
         cluster.Servers.ForEach(static server => server.Route = null);
     }
-
-    /// <summary>The marks would decide then, which can lose the writes after the last one.</summary>
-    private bool IsOutageCommon(int slot) => cluster.Servers.Where((_, other) => other != slot).Any(one => !one.Serves);
 
     private void Replace(ModelServer server, int slot)
     {

@@ -61,7 +61,7 @@ internal sealed class RejoinJudge
 
         foreach (var old in _cluster.Servers.Where(static one => one.HidesHistory && one.Serves && one.Disk.IsOld))
         {
-            _cluster.World.Violate($"{old.Name} has lost commits, and serves although it could have rejoined");
+            _cluster.World.Violate($"{old.Name} has lost commits, and serves without a rejoin");
         }
 
         if (_servers.Where(static one => one is { Serves: true, Disk.PutBack: null })
