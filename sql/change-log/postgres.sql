@@ -134,7 +134,7 @@ BEGIN
 END
 $$;
 
--- Only the last million ids are sure to have no holes from trims.
+-- Only the last million ids are sure to have no holes from trims. Readers of release 0.8 do not know that.
 CREATE FUNCTION caspaxos_log.read(p_first bigint, p_last bigint, p_limit integer) RETURNS SETOF caspaxos_log.change
 LANGUAGE sql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp

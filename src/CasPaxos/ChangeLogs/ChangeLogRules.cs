@@ -27,6 +27,14 @@ internal sealed record ChangeLogView(string? History, long Last)
 /// <summary>Decides whether the change log of a database names every change after a position (rule 54).</summary>
 internal static class ChangeLogRules
 {
+    /// <summary>The ids below the last one that no trim removes. The scripts in sql/change-log repeat it.</summary>
+    public const long KeptIds = 1_000_000;
+
+    /// <summary>True if a trim may remove an entry. That is all a reader knows of trims, which may leave holes.</summary>
+    /// <param name="id">The entry.</param>
+    /// <param name="last">The id of the write that trims, or any later one.</param>
+    public static bool MayTrim(long id, long last) => id < last - KeptIds;
+
     /// <summary>
     /// Returns the position after an entry. Each history counts from a number of its own, so a position of another one
     /// lies outside of the log. That needs neither a clock nor a stored offset.
@@ -45,11 +53,11 @@ internal static class ChangeLogRules
 
     /// <summary>True if the entries that were read between two looks are all that follow a position.</summary>
     /// <param name="before">The look that has accepted the position.</param>
-    /// <param name="after">A look after the read. The log may have been replaced in between.</param>
+    /// <param name="after">A look after the read. The log may have been replaced or trimmed in between.</param>
     /// <param name="from">The id of the position.</param>
-    /// <param name="ids">The ids from there on. Trims remove the oldest, so the first one proves the rest.</param>
+    /// <param name="ids">The ids from there on. An operator may have deleted the oldest.</param>
     public static bool Continues(ChangeLogView before, ChangeLogView after, long from, IReadOnlyList<long> ids) =>
-        before.History == after.History && ids.Count > 1 && ids[0] == from;
+        before.History == after.History && !MayTrim(from, after.Last) && ids.Count > 1 && ids[0] == from;
 
     private static long OriginOf(ChangeLogView view)
     {

@@ -1,4 +1,5 @@
 using System.Globalization;
+using CasPaxos.ChangeLogs;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Testing.Acceptors;
 using static CasPaxos.Testing.Acceptors.AcceptorCalls;
@@ -35,6 +36,31 @@ public abstract partial class ChangeLogSuite
 
         Assert.Equal(0, await Admin.CountAsync($"{Table} WHERE id BETWEEN 2 AND 50000", Database));
         Assert.InRange(await CountPassedAsync(), 1, 10_000);
+    }
+
+    /// <summary>Both scripts trim at this id. Readers rely on <see cref="ChangeLogRules.MayTrim"/> alone.</summary>
+    [Theory]
+    [InlineData("a")]
+    [InlineData("new")]
+    public async Task A_trim_removes_exactly_the_entries_that_its_rule_allows(string key)
+    {
+        const long Trimming = 250 * 251 * 16;
+        long[] old = [.. Enumerable.Range(-3, 6).Select(static i => Trimming - ChangeLogRules.KeptIds + i)];
+        await StartAsync();
+        var entries = old.Append(Trimming - 1)
+            .Select(id => IsPostgres ? $"({id}, 0, gen_random_uuid(), 'old')" : $"({id}, 'old', '')");
+        await Admin.QueryAsync(
+            $"INSERT INTO {Table} VALUES {string.Join(", ", entries)}" +
+                (IsPostgres ? $"; ALTER TABLE {Table} ALTER id RESTART {Trimming}" : ""),
+            Database);
+
+        await Acceptor.AcceptAsync(key, B(2), "v");
+
+        foreach (var id in old)
+        {
+            var left = await Admin.CountAsync($"{Table} WHERE id = {id}", Database);
+            Assert.Equal(ChangeLogRules.MayTrim(id, Trimming) ? 0 : 1, left);
+        }
     }
 
     /// <summary>PostgreSQL drops no role that owns something.</summary>

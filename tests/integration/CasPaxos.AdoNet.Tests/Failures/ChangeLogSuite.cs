@@ -177,7 +177,7 @@ public abstract partial class ChangeLogSuite(FailingServers servers) : FailureSu
             Database);
         await Acceptor.AcceptAsync("kept", B(1), "v");
         var later = (await ReadAsync(null)).Next;
-        Assert.Equal(IsPostgres, (await ReadAsync(start)).Changes is null); // It trusts only its last million ids.
+        Assert.Null((await ReadAsync(start)).Changes); // Its entry is there, but a trim could have passed it.
 
         await AcceptManyAsync("k", count: 4200);
 

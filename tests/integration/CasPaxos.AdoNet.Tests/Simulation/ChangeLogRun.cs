@@ -7,8 +7,9 @@ using CasPaxos.Simulation.Coordinating;
 namespace CasPaxos.AdoNet.Tests;
 
 /// <summary>
-/// Writers commit in any order, or roll back. The log is trimmed, loses its end, or lacks a trigger for a while. After
-/// each last page, a reader must know every write that was committed before it asked.
+/// Writers commit in any order, or roll back. Ids jump, and writes trim in small steps that leave holes. The log loses
+/// its start or its end, or lacks a trigger for a while. After each last page, a reader must know every write that was
+/// committed before it asked.
 /// </summary>
 internal sealed class ChangeLogRun : IChangeTable
 {
@@ -110,6 +111,7 @@ internal sealed class ChangeLogRun : IChangeTable
             {
                 _committed.Add(key);
                 _ = isLogged && _entries.TryAdd(id, key);
+                Remove(old => isLogged && ChangeLogRules.MayTrim(old, id) && _random.Chance(0.3));
             }
 
             await WaitAsync(most: 20);
@@ -122,14 +124,17 @@ internal sealed class ChangeLogRun : IChangeTable
         {
             await WaitAsync(most: 600);
             var last = _entries.Keys.Max();
-            switch (_random.Between(0, 2))
+            switch (_random.Between(0, 3))
             {
-                case 0: // A trim never reaches a write in flight.
+                case 0: // An operator deletes the oldest entries.
                     Remove(id => id < _inFlight.Values.Append(last).Min());
                     break;
                 case 1: // A standby lacks the last entries, and draws their ids again.
                     Remove(id => id > Math.Max(_entries.Keys.Min(), last - _random.Between(0, 4)));
                     (_history, _lastId) = (_history + 1, _entries.Keys.Max());
+                    break;
+                case 2:
+                    _lastId += ChangeLogRules.KeptIds - _random.Between(0, 20);
                     break;
                 default:
                     (_hasTrigger, _history) = (false, _history + 1);
@@ -138,7 +143,8 @@ internal sealed class ChangeLogRun : IChangeTable
                     break;
             }
         }
-
-        void Remove(Func<long, bool> isGone) => _entries.Keys.Where(isGone).ToList().ForEach(id => _entries.Remove(id));
     }
+
+    private void Remove(Func<long, bool> isGone) =>
+        _entries.Keys.Where(isGone).ToList().ForEach(id => _entries.Remove(id));
 }

@@ -22,6 +22,14 @@ public sealed class ChangeLogSimulationTests
             new Patch(Rules, "ids[^1] - ids[0] >= ids.Count", "ids[^1] < ids[0]")),
         new("log-ignores-trim", "Entries may be missing at the start.", new Patch(Rules, " && ids[0] == from", "")),
         new(
+            "log-trusts-trimmed-range",
+            "The entry of an old position proves that trims have left all later ones.",
+            new Patch(Rules, "!MayTrim(from, after.Last) && ", "")),
+        new(
+            "log-misses-trim-during-read",
+            "Only trims before the read count.",
+            new Patch(Rules, "MayTrim(from, after.Last)", "MayTrim(from, before.Last)")),
+        new(
             "log-looks-once",
             "The log may be replaced while it is read.",
             new Patch(Rules, "before.History == after.History && ", "")),
@@ -53,6 +61,13 @@ public sealed class ChangeLogSimulationTests
         Assert.False(ChangeLogRules.Continues(View, View, from: 7, []));
         Assert.False(ChangeLogRules.Continues(View, ChangeLogView.Off, from: 7, [7, 9]));
         Assert.Equal((true, false), (ChangeLogRules.NeedsFence([7, 9]), ChangeLogRules.NeedsFence([7, 8, 9])));
+    }
+
+    [Fact]
+    public void Entries_do_not_count_once_a_trim_may_have_reached_the_position()
+    {
+        Assert.True(ChangeLogRules.Continues(View, View with { Last = 1_000_007 }, from: 7, [7, 9]));
+        Assert.False(ChangeLogRules.Continues(View, View with { Last = 1_000_008 }, from: 7, [7, 9]));
     }
 
     [Fact]
