@@ -64,7 +64,7 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
 
     public bool IsCold => false;
 
-    public bool IsLocked => _locks.IsLocked;
+    public bool IsLocked => _locks.IsLocked || _pool.IsLocked;
 
     public TimeSpan ScanDebt => TimeSpan.Zero;
 

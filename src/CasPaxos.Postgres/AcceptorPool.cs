@@ -16,8 +16,8 @@ internal sealed class AcceptorPool : ConnectionPool
     private readonly ConnectionPool _pool;
     private readonly Func<CancellationToken, ValueTask<NpgsqlConnection>> _takeAsync;
     private readonly LateConnections<NpgsqlConnection> _late;
+    private readonly LateAnswers _answers;
     private volatile bool _isDisposed;
-    private int _isProbing;
 
     /// <inheritdoc cref="ConnectionPool.Open" path="/param"/>
     public AcceptorPool(SlotDatabase database, PostgresAcceptorOptions options, Func<NpgsqlConnection, Task> verify)
@@ -27,7 +27,11 @@ internal sealed class AcceptorPool : ConnectionPool
         _pool = Open(database, options with { ConnectTimeout = options.OpeningMax }, verify);
         _takeAsync = _pool.TakeAsync;
         _late = new(connection => GiveBackAsync(connection).AsTask());
+        _answers = new(options.Patience, options.LateAnswerMax);
     }
+
+    /// <inheritdoc cref="LateConnections{T}.IsLocked"/>
+    public bool IsLocked => _late.IsLocked;
 
     public override ValueTask<NpgsqlConnection> TakeAsync(CancellationToken cancellationToken) =>
         TakeAsync(Purpose.Upkeep, cancellationToken, cancellationToken);
@@ -43,8 +47,7 @@ internal sealed class AcceptorPool : ConnectionPool
             : _pool.GiveBackAsync(connection);
 
     /// <summary>Waits for the answer of a session, as long as it may come. See <see cref="LateAnswers"/>.</summary>
-    public Task<T> WaitAsync<T>(Task<T> answer, int session) =>
-        LateAnswers.WaitAsync(answer, _options.Patience, _options.LateAnswerMax, () => IsLostAsync(session));
+    public Task<T> WaitAsync<T>(Task<T> answer, int session) => _answers.WaitAsync(answer, () => IsLostAsync(session));
 
     public override void CloseIdle() => _pool.CloseIdle();
 
@@ -56,11 +59,6 @@ internal sealed class AcceptorPool : ConnectionPool
 
     private async Task<bool> IsLostAsync(int session)
     {
-        if (Interlocked.Exchange(ref _isProbing, 1) == 1)
-        {
-            return false; // A slow server gets one further connection at a time.
-        }
-
         using var deadline = RunningTime.Limit(_options.ConnectTimeout);
         try
         {
@@ -75,10 +73,6 @@ internal sealed class AcceptorPool : ConnectionPool
 #pragma warning restore CA1031
         {
             return !PostgresFailures.IsTimeout(failure) && failure is not PostgresException;
-        }
-        finally
-        {
-            Volatile.Write(ref _isProbing, 0);
         }
 
         await Task.Delay(_options.AnswerGrace, RunningTime.OfProcess); // The answer may just be on its way.

@@ -66,7 +66,7 @@ public sealed class PostgresAcceptor : IAcceptor, ISnapshotSource, IDiskAcceptor
 
     bool IDiskAcceptor.IsCold => false;
 
-    bool IDiskAcceptor.IsLocked => _locks.IsLocked;
+    bool IDiskAcceptor.IsLocked => _locks.IsLocked || _connections.Pool.IsLocked;
 
     TimeSpan IDiskAcceptor.ScanDebt => TimeSpan.Zero;
 

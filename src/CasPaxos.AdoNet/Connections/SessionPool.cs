@@ -26,9 +26,9 @@ internal sealed class SessionPool : IDisposable
     private readonly AdoNetLimits _limits;
     private readonly ConnectionLoans _loans;
     private readonly LateConnections<Loan> _late;
+    private readonly LateAnswers _answers;
     private readonly ITimer _trimmer;
     private int _abandoned;
-    private int _isProbing;
     private int _era; // A connection of an earlier era is suspect.
     private bool _isDisposed;
 
@@ -40,11 +40,15 @@ internal sealed class SessionPool : IDisposable
         AdoNetDatabase database, string place, AdoNetLimits limits, Func<ReplicaSession, Task<bool>> admitAsync)
     {
         _late = new(loan => RunAsync(loan, async session => session.IsAdmitted || await admitAsync(session)));
+        _answers = new(limits.AnswerTimeout, limits.LateAnswerMax);
         (_database, _place, _limits) = (database, place, limits);
         _loans = new(failure => database.Dialect.IsCrowded(AdoNetDriver.NumberOf(failure.InnerException)));
         var (idleMax, period) = (database.IsBorrowed ? BorrowedIdleMax : IdleMax, BorrowedIdleMax / 2);
         _trimmer = TimeProvider.System.CreateDetachedTimer(_ => CloseIdle(idleMax), state: null, period, period);
     }
+
+    /// <inheritdoc cref="LateConnections{T}.IsLocked"/>
+    public bool IsLocked => _late.IsLocked;
 
     /// <summary>Runs work on a connection, within the time limit. A failure closes all connections.</summary>
     /// <param name="room">Limits the connections that such work uses at a time.</param>
@@ -184,8 +188,7 @@ internal sealed class SessionPool : IDisposable
         var answer = work(session);
         try
         {
-            var result = await LateAnswers.WaitAsync(
-                answer, _limits.AnswerTimeout, _limits.LateAnswerMax, () => IsLostAsync(session));
+            var result = await _answers.WaitAsync(answer, () => IsLostAsync(session));
             GiveBack(loan);
             return result;
         }
@@ -219,11 +222,6 @@ internal sealed class SessionPool : IDisposable
     /// <summary>See <see cref="LateAnswers"/>. Work that has begun a further command has had an answer.</summary>
     private async Task<bool> IsLostAsync(ReplicaSession session)
     {
-        if (Interlocked.Exchange(ref _isProbing, 1) == 1)
-        {
-            return false; // A slow server gets one further connection at a time.
-        }
-
         var commands = session.Sql.Commands;
         var isWorking = Detached.Run(async () =>
         {
@@ -234,7 +232,6 @@ internal sealed class SessionPool : IDisposable
         isWorking.IgnoreFailure();
         await ((Task)isWorking).WaitAsync(_limits.ConnectTimeout, RunningTime.OfProcess)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        Volatile.Write(ref _isProbing, 0);
         var error = AdoNetDriver.NumberOf(isWorking.Exception?.InnerException);
         if (!isWorking.IsCompleted || (isWorking.IsCompletedSuccessfully && await isWorking)
             || _database.Dialect.IsCrowded(error) || _database.Dialect.IsRefusal(error))

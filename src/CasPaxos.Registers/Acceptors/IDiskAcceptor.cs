@@ -9,7 +9,10 @@ internal interface IDiskAcceptor
     /// <summary>How long periodic jobs should still rest, because scans have had their share of the disk.</summary>
     TimeSpan ScanDebt { get; }
 
-    /// <summary>True if its database runs, but somebody else has locked the tables, as a dump does.</summary>
+    /// <summary>
+    /// True if its database runs, but requests wait for others: for a dump that has locked the tables, or for late
+    /// answers that occupy all connections.
+    /// </summary>
     bool IsLocked => false;
 
     static TimeSpan DebtOf(IAcceptor acceptor) => (acceptor as IDiskAcceptor)?.ScanDebt ?? TimeSpan.Zero;

@@ -1,6 +1,6 @@
 namespace CasPaxos.Registers.Acceptors;
 
-/// <summary>Remembers that a database has lately given up waiting for a lock. Safe for concurrent use.</summary>
+/// <summary>Remembers that a request has lately waited for a lock or a connection. Safe for concurrent use.</summary>
 internal sealed class LockMemory
 {
     /// <summary>While the lock lasts, the next batch fails well within this time.</summary>

@@ -1,3 +1,4 @@
+using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Proposers;
 
 namespace CasPaxos.Registers.Databases;
@@ -28,12 +29,24 @@ internal sealed class LateConnections<T>(Func<T, Task> keepAsync)
     /// <summary>The answers of a batch of writes cause the next one within this time.</summary>
     private static readonly TimeSpan NextWriteMax = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>Such a wait and a late answer together can take longer than providers wait for a silent quorum.</summary>
+    private static readonly TimeSpan HeldUpAfter = TimeSpan.FromMilliseconds(500);
+
     private readonly Lock _gate = new();
     private readonly List<Waiter> _waiters = [];
+    private readonly LockMemory _waits = new();
     private long _returnedAt;
+    private long _takenAt;
     private int _isOpening; // One at a time, or a server that wakes up would get all that have piled up.
 
+    /// <summary>True if a caller has lately waited for a connection that a late answer had kept busy.</summary>
+    public bool IsLocked => _waits.IsLocked;
+
     private static TimeProvider Clock => Surroundings.Clock;
+
+    /// <summary>The time for which no connection was taken or has come back.</summary>
+    private TimeSpan Silence =>
+        Clock.GetElapsedTime(Math.Max(Volatile.Read(ref _takenAt), Volatile.Read(ref _returnedAt)));
 
     /// <summary>Takes a connection.</summary>
     /// <param name="takeAsync">Takes an idle connection, or opens one within a long time limit.</param>
@@ -53,7 +66,9 @@ internal sealed class LateConnections<T>(Func<T, Task> keepAsync)
         var taking = takeAsync(abort.Token);
         if (taking.IsCompleted)
         {
-            return await taking;
+            var idle = await taking;
+            Volatile.Write(ref _takenAt, Clock.GetTimestamp());
+            return idle;
         }
 
         var opening = taking.AsTask();
@@ -69,7 +84,7 @@ internal sealed class LateConnections<T>(Func<T, Task> keepAsync)
         Task either = Task.WhenAny(opening, waiter.Task);
         await either.WaitAsync(deadline).ConfigureAwait(Surroundings.AnyOutcome);
         while (!either.IsCompleted && purpose != Purpose.Upkeep && !cancellationToken.IsCancellationRequested
-            && Deadline.SilenceMax - Clock.GetElapsedTime(Volatile.Read(ref _returnedAt)) is { Ticks: > 0 } left)
+            && Deadline.SilenceMax - Silence is { Ticks: > 0 } left)
         {
             await either.WaitAsync(left, Clock, cancellationToken).ConfigureAwait(Surroundings.AnyOutcome);
         }
@@ -97,6 +112,11 @@ internal sealed class LateConnections<T>(Func<T, Task> keepAsync)
             if (_waiters is not [var oldest, ..] || Clock.GetElapsedTime(Math.Min(before, oldest.Since)) < SlowAfter)
             {
                 return false;
+            }
+
+            if (Clock.GetElapsedTime(oldest.Since) >= HeldUpAfter)
+            {
+                _waits.Note();
             }
 
             if (!TryGive(connection, Purpose.Write))

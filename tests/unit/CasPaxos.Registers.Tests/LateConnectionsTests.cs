@@ -44,5 +44,18 @@ public sealed class LateConnectionsTests
         Assert.Equal("new", await _kept.Task);
     }
 
+    [Fact]
+    public async Task Providers_learn_that_a_write_has_waited_behind_a_late_answer()
+    {
+        var write = _pool.TakeAsync(OpenAsync, Purpose.Write, default, default).AsTask();
+        await Task.Delay(600);
+        Assert.False(_pool.IsLocked); // The server may still be gone.
+
+        _pool.TryHandOver("old");
+
+        Assert.Equal("old", await write);
+        Assert.True(_pool.IsLocked);
+    }
+
     private ValueTask<string> OpenAsync(CancellationToken abort) => new(_opening.Task.WaitAsync(abort));
 }

@@ -17,6 +17,8 @@ internal sealed class StoreConnection(
     /// <summary>That of a replica in PostgreSQL.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1.25);
 
+    private readonly LateAnswers _late = new(Patience, LateAnswers.WaitMax);
+
     private enum Fault
     {
         None,
@@ -45,10 +47,8 @@ internal sealed class StoreConnection(
         var isLost = store.IsConnectionLost;
         try
         {
-            return await LateAnswers.WaitAsync(
+            return await _late.WaitAsync(
                 isLost ? new Answer().Task : Send(batch),
-                Patience,
-                LateAnswers.WaitMax,
                 async () =>
                 {
                     await world.SleepAsync(4 * (store.Costs.Trip + store.AnswerDelay));
