@@ -20,6 +20,9 @@ internal sealed partial class JobLoop(
     private volatile Failures? _failures;
     private long? _loggedAt;
 
+    /// <summary>False once the silo is being disposed. After a failed start, nothing has stopped the job.</summary>
+    public Func<bool> HasServices { get; init; } = static () => true;
+
     /// <summary>A retry that has worked for minutes, as a long sweep does, no longer counts as failing.</summary>
     public bool IsFailing => !_end.IsCancellationRequested
         && _failures is { IsLasting: true } failures && time.GetElapsedTime(failures.Last) < 3 * Retry;
@@ -111,6 +114,10 @@ internal sealed partial class JobLoop(
                 await job.RunAsync(_end.Token);
                 OnSuccess();
             }
+        }
+        catch (ObjectDisposedException) when (!HasServices())
+        {
+            await _end.CancelAsync();
         }
         catch (Exception failure) when (!_end.IsCancellationRequested)
         {

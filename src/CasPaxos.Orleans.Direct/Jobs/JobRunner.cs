@@ -32,7 +32,7 @@ internal sealed class JobRunner(TimeProvider time, TaskScheduler scheduler, ILog
     /// <summary>Adds a job that the caller starts and stops.</summary>
     public JobLoop Add(BackgroundJob job)
     {
-        var loop = new JobLoop(job, time, scheduler, logger, UpdateHealth);
+        var loop = new JobLoop(job, time, scheduler, logger, UpdateHealth) { HasServices = HasServices };
         ImmutableInterlocked.Update(ref _loops, static (all, one) => all.Add(one), loop);
         return loop;
     }
@@ -74,6 +74,19 @@ internal sealed class JobRunner(TimeProvider time, TaskScheduler scheduler, ILog
         {
             FindHealth = services.GetService<HealthSources>,
         };
+
+    private bool HasServices()
+    {
+        try
+        {
+            FindHealth();
+            return true;
+        }
+        catch (ObjectDisposedException)
+        {
+            return false;
+        }
+    }
 
     /// <summary>The health check has an entry for jobs only while one of them needs attention.</summary>
     private void UpdateHealth()

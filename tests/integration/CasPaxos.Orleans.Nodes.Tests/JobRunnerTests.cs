@@ -47,6 +47,26 @@ public sealed class JobRunnerTests : IDisposable
     }
 
     [Fact]
+    public void A_job_ends_quietly_if_the_services_of_its_own_silo_are_disposed()
+    {
+        var (gone, isDisposed) = (new ObjectDisposedException(nameof(IServiceProvider)), true);
+        using var runner = new JobRunner(_time, new Inline(), new Log(_log))
+        {
+            FindHealth = () => isDisposed ? throw gone : _health,
+        };
+        _failure = gone;
+        runner.Add(Job).Start();
+        Pass(3, Step);
+        Assert.Equal((1, 0), (_runs, _log.Count));
+
+        isDisposed = false;
+        runner.Add(Job).Start();
+        Pass(3, Step);
+
+        Assert.Equal((4, 1), (_runs, _log.Count));
+    }
+
+    [Fact]
     public async Task A_lasting_failure_degrades_the_health_until_the_job_works_again()
     {
         _failure = new IOException("The disk of db1 is gone.");
