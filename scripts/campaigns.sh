@@ -45,6 +45,7 @@ declare -A campaigns=(
     [move-in]="$chaos move-in --source AdoNet"
     [machines-grow]="$faults --filter Category=Campaign&FullyQualifiedName!~regions"
     [regions]="$faults --filter Category=Campaign&FullyQualifiedName~regions"
+    [rejoin-speed]="tests/integration/CasPaxos.Client.Tests --filter RejoinSpeedCampaign"
     [deployments]="$chaos deployments"
     [strain]="$chaos strain"
     [strain-adonet]="$chaos strain --store adonet"

@@ -100,9 +100,9 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
             _locks.Note();
             throw;
         }
-        catch (AcceptorUnavailableException failure) when (MySqlWriteTest.LacksRight(failure))
+        catch (AcceptorUnavailableException failure) when (MySqlRights.AreLacking(failure.InnerException))
         {
-            throw MySqlWriteTest.WithRemedy(failure);
+            throw MySqlRights.WithRemedy(failure);
         }
         finally
         {
@@ -301,11 +301,11 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
     {
         try
         {
-            await UseAsync(_markRoom, MySqlWriteTest.RunAsync, CancellationToken.None);
+            await UseAsync(_markRoom, MySqlRights.TestWriteAsync, CancellationToken.None);
         }
-        catch (AcceptorUnavailableException failure) when (MySqlWriteTest.LacksRight(failure))
+        catch (AcceptorUnavailableException failure) when (MySqlRights.AreLacking(failure.InnerException))
         {
-            throw MySqlWriteTest.WithRemedy(failure);
+            throw MySqlRights.WithRemedy(failure);
         }
     }
 
@@ -332,9 +332,9 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
 
                 return await work(session);
             }
-            catch (Exception failure) when (_dialect is MySqlDialect && MySqlChangeLog.MayBeCause(failure))
+            catch (Exception failure) when (_dialect is MySqlDialect && MySqlRights.AreLacking(failure))
             {
-                await MySqlChangeLog.DetachIfBrokenAsync(session.Sql);
+                await MySqlChangeLog.DetachIfBrokenAsync(session.Sql, failure);
                 throw;
             }
         },

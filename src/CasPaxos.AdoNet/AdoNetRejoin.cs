@@ -64,7 +64,7 @@ internal sealed class AdoNetRejoin(AdoNetSlotStore store) : IRejoinTables
     public Task WriteAsync(
         RejoinClaim claim, IReadOnlyList<(RegisterKey Key, AcceptorRow? Row)> rows, CancellationToken cancellationToken)
     {
-        return store.WriteAsync(WriteAllAsync, cancellationToken);
+        return WriteRowsAsync(WriteAllAsync, cancellationToken);
 
         async Task WriteAllAsync(ReplicaSession session)
         {
@@ -82,7 +82,7 @@ internal sealed class AdoNetRejoin(AdoNetSlotStore store) : IRejoinTables
 
     public Task FinishAsync(RejoinClaim claim, Configuration fence, Floors floors, CancellationToken cancellationToken)
     {
-        return store.WriteAsync(EndClaimAsync, cancellationToken);
+        return WriteRowsAsync(EndClaimAsync, cancellationToken);
 
         async Task EndClaimAsync(ReplicaSession session)
         {
@@ -112,6 +112,32 @@ internal sealed class AdoNetRejoin(AdoNetSlotStore store) : IRejoinTables
         head.State.Claim?.Incarnation == claim.Incarnation && session.Server.Start == claim.Start
             ? head
             : throw new InvalidDataException($"it is not, or no longer, rejoining as incarnation {claim.Incarnation}.");
+
+    /// <summary>A dump has the triggers of the change log, but neither their account nor its rights.</summary>
+    private async Task WriteRowsAsync(Func<ReplicaSession, Task> step, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await store.WriteAsync(MendAsync, cancellationToken);
+        }
+        catch (AcceptorUnavailableException failure) when (MySqlRights.AreLacking(failure.InnerException))
+        {
+            throw MySqlRights.WithRemedy(failure);
+        }
+
+        async Task MendAsync(ReplicaSession session)
+        {
+            try
+            {
+                await step(session);
+            }
+            catch (Exception failure) when (session.Dialect is MySqlDialect && MySqlRights.AreLacking(failure))
+            {
+                await MySqlChangeLog.RenewIfBrokenAsync(session.Sql, failure);
+                await step(session);
+            }
+        }
+    }
 
     /// <returns>False if another process has written meanwhile.</returns>
     private static async Task<bool> TryWriteAsync(

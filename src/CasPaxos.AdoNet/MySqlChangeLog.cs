@@ -5,6 +5,7 @@ using CasPaxos.ChangeLogs;
 using CasPaxos.Registers.ChangeLogs;
 using CasPaxos.Registers.Databases;
 using CasPaxos.Registers.Slots;
+using static CasPaxos.AdoNet.MySqlErrors;
 
 namespace CasPaxos.AdoNet;
 
@@ -17,15 +18,6 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
 
     /// <summary>Nobody can log in as it, so nobody drops it when a person leaves or a password is rotated.</summary>
     private const string Account = "caspaxos_log";
-
-    private const int NoColumn = 1054;
-    private const int SyntaxError = 1064;
-    private const int TableDenied = 1142;
-    private const int TableMissing = 1146;
-    private const int LockTimeout = 1205;
-    private const int TriggerMissing = 1360;
-    private const int NeedsSuper = 1419;
-    private const int DefinerMissing = 1449;
 
     /// <summary>If the trigger is missing, the description of the other triggers stays empty.</summary>
     private const string Look = """
@@ -50,49 +42,58 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
 
     /// <inheritdoc cref="IChangeLogStore.ResetChangeLogAsync"/>
     public static Task ResetAsync(ReplicaSession session, string place, Guid incarnation, bool isWanted) =>
-        ResetAsync(session, place, incarnation, isWanted, mayUseLogin: true);
+        ResetAsync(session, place, incarnation, isWanted, isAsked: true);
 
-    /// <summary>Creates a log that nobody has asked for. It refuses one whose triggers would need this login.</summary>
+    /// <summary>Creates a log that nobody has asked for. It refuses one whose triggers could stop writes.</summary>
     public static Task OfferAsync(ReplicaSession session, string place, Guid incarnation) =>
         session.Dialect is MySqlDialect
-            ? ResetAsync(session, place, incarnation, isWanted: true, mayUseLogin: false)
+            ? ResetAsync(session, place, incarnation, isWanted: true, isAsked: false)
             : throw new ClusterException($"{place}: {session.Dialect.Product} can have no change log.");
 
-    /// <summary>True for the failures of a write whose triggers may be unable to run.</summary>
-    public static bool MayBeCause(Exception failure) =>
-        AdoNetDriver.NumberOf(failure) is DefinerMissing or TableMissing or TableDenied;
-
     /// <summary>
-    /// Drops triggers that have lost their definer, its rights or their table, if the login may. They fail every write,
-    /// and without them the log only counts as off. Does not throw.
+    /// Drops triggers that have lost their definer, its rights or their table, if the login may. They fail writes, and
+    /// without them the log only counts as incomplete. Does not throw.
     /// </summary>
-    public static async Task DetachIfBrokenAsync(SqlConnectionUse sql)
+    /// <returns>True if it has dropped them.</returns>
+    public static async Task<bool> DetachIfBrokenAsync(SqlConnectionUse sql, Exception failure)
     {
-        await DetachAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-
-        async Task DetachAsync()
+        try
         {
             await sql.ExecuteAsync("ROLLBACK"); // What follows would commit the rest of the failed work.
-            try
+            var isBroken = await MySqlRights.AreTriggersCauseAsync(sql, failure);
+            await DropTriggersAsync(sql, isBroken ? Triggers : []);
+            return isBroken;
+        }
+        catch (Exception denied) when (AdoNetFailures.IsStorageTrouble(denied))
+        {
+            return false;
+        }
+    }
+
+    /// <summary>
+    /// Does the same, and then makes the triggers again with this login as their definer. That begins a new history. It
+    /// is only for a silo, because the login of a command may be dropped while no silo can drop the triggers.
+    /// </summary>
+    public static async Task RenewIfBrokenAsync(SqlConnectionUse sql, Exception failure)
+    {
+        if (await DetachIfBrokenAsync(sql, failure))
+        {
+            await WithLockAsync(sql, RenewAsync).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        async Task RenewAsync()
+        {
+            if (await sql.QueryAsync(Examine) is [[["1", "0"]], [[var comment]], ..] && comment == ClusterLogs.Label
+                && await MySqlRights.TryAsync(sql, MySqlRights.UseLog) == 0)
             {
-                await RollBackAsync(sql, Look);
-            }
-            catch (DbException failure) when (MayBeCause(failure))
-            {
-                if (AdoNetDriver.NumberOf(failure) != TableDenied || await MayUpdateAsync(sql))
+                await DropTriggersAsync(sql, ["check"]);
+                foreach (var statement in (await ReadScriptAsync(sql)).Skip(3)) // The table keeps its entries.
                 {
-                    await DropTriggersAsync(sql);
+                    await sql.ExecuteAsync(statement);
                 }
             }
         }
     }
-
-    /// <summary>Returns the remedy for a write that has failed because of the log; otherwise an empty text.</summary>
-    public static string Advise(Exception failure) => AdoNetDriver.NumberOf(failure) is var error
-        && (error == DefinerMissing
-            || (error == TableDenied && failure.Message.Contains($"'{Account}'", StringComparison.Ordinal)))
-        ? $" The triggers of the change log need that account. Run '{ClusterLogs.Command} off', and then 'on'."
-        : "";
 
     public Task<ChangeLogView> LookAsync(long epoch, CancellationToken cancellationToken) => acceptor.UseSessionAsync(
         async (session, tables) =>
@@ -108,7 +109,8 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
             }
             catch (DbException failure) when (AdoNetDriver.NumberOf(failure) is TableDenied)
             {
-                return await MayUpdateAsync(session.Sql) ? new(History: null, Last: 0) : ChangeLogView.Off;
+                var isOfDefiner = await MySqlRights.TryAsync(session.Sql, MySqlRights.UseLog) == 0;
+                return isOfDefiner ? new(History: null, Last: 0) : ChangeLogView.Off;
             }
             catch (DbException failure) when (AdoNetDriver.NumberOf(failure) is DefinerMissing)
             {
@@ -146,26 +148,32 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
             cancellationToken);
 
     private static async Task ResetAsync(
-        ReplicaSession session, string place, Guid incarnation, bool isWanted, bool mayUseLogin)
+        ReplicaSession session, string place, Guid incarnation, bool isWanted, bool isAsked)
     {
         if ((await session.Tables.FindHeadAsync())?.State.Store.Incarnation != incarnation)
         {
             throw new ClusterException($"{place} holds another replica now. Repeat the command.");
         }
 
+        await WithLockAsync(session.Sql, () => ReplaceAsync(session, place, isWanted, isAsked));
+    }
+
+    /// <summary>Runs work that begins with <see cref="Examine"/>, and releases its lock.</summary>
+    private static async Task WithLockAsync(SqlConnectionUse sql, Func<Task> work)
+    {
         try
         {
-            await ReplaceAsync(session, place, isWanted, mayUseLogin);
+            await work();
         }
         finally
         {
             // The connection may return to a pool of the application.
-            Task release = session.Sql.ExecuteAsync($"DO RELEASE_LOCK({Lock})");
+            Task release = sql.ExecuteAsync($"DO RELEASE_LOCK({Lock})");
             await release.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    private static async Task ReplaceAsync(ReplicaSession session, string place, bool isWanted, bool mayUseLogin)
+    private static async Task ReplaceAsync(ReplicaSession session, string place, bool isWanted, bool isAsked)
     {
         var found = await session.Sql.QueryAsync(Examine);
         var refusal = found[0][0][0] != "1" ? "another command changes its log. Repeat this one after it."
@@ -175,6 +183,8 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
             : isWanted && found[0][0][1] == "1"
                 ? "binlog_format is STATEMENT, with which a standby would number the entries differently. Set it to " +
                     "ROW or MIXED."
+            : !isAsked && await MySqlRights.FindObstacleAsync(session.Sql) is { } obstacle
+                ? $"silos must be able to drop the log's triggers, or a loaded dump could stop writes. {obstacle}"
             : null;
         if (refusal is not null)
         {
@@ -188,7 +198,7 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
             await DropAsync(session.Sql);
             if (isWanted && await TryCreateWithAccountAsync(session.Sql) is { } denied)
             {
-                await (mayUseLogin ? CreateAsync(session.Sql, withAccount: false) : throw new ClusterException(
+                await (isAsked ? CreateAsync(session.Sql, withAccount: false) : throw new ClusterException(
                     $"{place}: {DatabaseFailures.Causes(denied)}. The log's triggers need the account {Account} as " +
                     "their definer, or a dropped login could stop writes. An administrator's login can create it."));
             }
@@ -202,20 +212,6 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
             throw new ClusterException(
                 $"{place}: {DatabaseFailures.Causes(failure)}. With a binary log, triggers need a login with the " +
                 "right SUPER, or: SET GLOBAL log_bin_trust_function_creators = 1.");
-        }
-    }
-
-    /// <summary>It runs no trigger. So if this login may do it, a denied update lacks a right of the definer.</summary>
-    private static async Task<bool> MayUpdateAsync(SqlConnectionUse sql)
-    {
-        try
-        {
-            await RollBackAsync(sql, "UPDATE caspaxos_change SET ballot = ballot WHERE id = 0");
-            return true;
-        }
-        catch (DbException failure) when (AdoNetDriver.NumberOf(failure) is TableDenied or TableMissing)
-        {
-            return false;
         }
     }
 
@@ -238,13 +234,13 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
     /// <remarks>The triggers go first, because writes would fail without the table.</remarks>
     private static async Task DropAsync(SqlConnectionUse sql)
     {
-        await DropTriggersAsync(sql);
+        await DropTriggersAsync(sql, Triggers);
         await sql.ExecuteAsync("DROP TABLE IF EXISTS caspaxos_change");
     }
 
-    private static async Task DropTriggersAsync(SqlConnectionUse sql)
+    private static async Task DropTriggersAsync(SqlConnectionUse sql, string[] triggers)
     {
-        foreach (var trigger in Triggers)
+        foreach (var trigger in triggers)
         {
             try
             {
@@ -292,14 +288,19 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
         }
     }
 
-    private static async Task CreateAsync(SqlConnectionUse sql, bool withAccount)
+    private static async Task<string[]> ReadScriptAsync(SqlConnectionUse sql)
     {
         using var script = new StreamReader(
             typeof(MySqlChangeLog).Assembly.GetManifestResourceStream("sql/change-log/mysql.sql")!);
         var lines = (await script.ReadToEndAsync()).Split('\n').Select(static line => line.Split("--")[0]);
-        var statements = string.Join('\n', lines)
+        return string.Join('\n', lines)
             .Replace("SKIP LOCKED", await CanSkipAsync(sql) ? "SKIP LOCKED" : "", StringComparison.Ordinal)
             .Split("//", StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+    }
+
+    private static async Task CreateAsync(SqlConnectionUse sql, bool withAccount)
+    {
+        var statements = await ReadScriptAsync(sql);
         var create = withAccount ? $"CREATE DEFINER = {Account} TRIGGER" : "CREATE TRIGGER";
         try
         {

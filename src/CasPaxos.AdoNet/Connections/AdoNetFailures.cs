@@ -40,7 +40,7 @@ internal static class AdoNetFailures
                 _ when AdoNetDriver.NumberOf(failure) is NoAccess or CannotOpen =>
                     $"{place}: {Causes(failure)}. Check that the database exists, and that the " +
                     "login may use it.",
-                _ => $"{place}: {Causes(failure)}.{MySqlChangeLog.Advise(failure)}",
+                _ => $"{place}: {Causes(failure)}.",
             },
             mayHaveTakenEffect,
             failure);

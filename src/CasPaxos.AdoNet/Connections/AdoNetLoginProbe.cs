@@ -9,16 +9,6 @@ internal sealed class AdoNetLoginProbe(
     AdoNetDatabase database, Guid incarnation, AdoNetLimits limits, SessionPool pool, SemaphoreSlim room)
     : LoginProbe(database.IsBorrowed, TimeProvider.System)
 {
-    /// <summary>It changes no row. An open session keeps the rights to its database, even after a revocation.</summary>
-    private const string UseRights = """
-        START TRANSACTION;
-        INSERT INTO caspaxos_register SELECT * FROM caspaxos_register WHERE FALSE;
-        UPDATE caspaxos_register SET stamp = stamp WHERE FALSE;
-        DELETE FROM caspaxos_register WHERE FALSE;
-        UPDATE caspaxos_head SET mark = mark WHERE FALSE;
-        ROLLBACK
-        """;
-
     /// <summary>The names of locks are those of the whole server.</summary>
     private string LockName => $"'caspaxos_login {incarnation:n}'";
 
@@ -56,7 +46,7 @@ internal sealed class AdoNetLoginProbe(
             return false;
         }
 
-        await session.Sql.ExecuteAsync(UseRights);
+        await session.Sql.ExecuteAsync(MySqlRights.UseOwn); // An open session keeps its rights after a revocation.
         return (await session.Sql.QueryAsync($"SELECT IS_FREE_LOCK({LockName})"))[0][0][0] == "0";
     }
 }

@@ -6,7 +6,7 @@ using CasPaxos.Registers.Slots;
 
 namespace CasPaxos.Registers.ChangeLogs;
 
-/// <summary>A database whose owner can add a change log. Silos never do, because they create nothing.</summary>
+/// <summary>A database whose owner can add a change log. Silos never do, because they create no table.</summary>
 internal interface IChangeLogStore
 {
     const string InUse = "a backup or another long transaction uses its tables. Repeat the command after it.";

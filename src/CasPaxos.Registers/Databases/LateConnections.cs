@@ -29,7 +29,7 @@ internal sealed class LateConnections<T>(Func<T, Task> keepAsync)
     /// <summary>The answers of a batch of writes cause the next one within this time.</summary>
     private static readonly TimeSpan NextWriteMax = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Such a wait and a late answer together can take longer than providers wait for a silent quorum.</summary>
+    /// <summary>Such a wait and a late answer together can outlast the providers' limit for a silent quorum.</summary>
     private static readonly TimeSpan HeldUpAfter = TimeSpan.FromMilliseconds(500);
 
     private readonly Lock _gate = new();

@@ -30,7 +30,7 @@ internal static class ChangeLogRules
     /// <summary>The ids below the last one that no trim removes. The scripts in sql/change-log repeat it.</summary>
     public const long KeptIds = 1_000_000;
 
-    /// <summary>True if a trim may remove an entry. That is all a reader knows of trims, which may leave holes.</summary>
+    /// <summary>True if a trim may remove an entry. Among such entries, trims may leave holes.</summary>
     /// <param name="id">The entry.</param>
     /// <param name="last">The id of the write that trims, or any later one.</param>
     public static bool MayTrim(long id, long last) => id < last - KeptIds;

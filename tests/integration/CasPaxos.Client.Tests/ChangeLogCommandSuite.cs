@@ -179,7 +179,23 @@ public abstract class ChangeLogCommandSuite(DatabaseProduct product) : IAsyncLif
 public sealed class ChangeLogCommandOnPostgres() : ChangeLogCommandSuite(DatabaseProduct.Postgres);
 
 [Trait("Category", "Slow")]
-public sealed class ChangeLogCommandOnMariaDb() : ChangeLogCommandSuite(DatabaseProduct.MariaDb);
+public sealed class ChangeLogCommandOnMariaDb() : ChangeLogCommandSuite(DatabaseProduct.MariaDb)
+{
+    [Fact]
+    public async Task An_init_makes_no_log_whose_triggers_a_binary_log_keeps_silos_from_dropping()
+    {
+        Skip.For(MariaDbServer.SkipReason);
+        await using var server = await MariaDbServer.StartAsync("--log-bin", "--sync-binlog=1");
+
+        var warned = await Cli.RunAsync(["init", "--direct", await server.CreateReplicaAsync("denied")]);
+        await server.ExecuteAsync("SET GLOBAL log_bin_trust_function_creators = 1");
+        var quiet = await Cli.RunAsync(["init", "--direct", await server.CreateReplicaAsync("allowed")]);
+
+        Assert.Equal((0, 0), (warned.ExitCode, quiet.ExitCode));
+        Assert.Matches("has no change log.*log_bin_trust_function_creators", warned.Errors);
+        Assert.DoesNotContain("change log", quiet.Errors, StringComparison.Ordinal);
+    }
+}
 
 [Trait("Category", "Slow")]
 public sealed class ChangeLogCommandOnMySql() : ChangeLogCommandSuite(DatabaseProduct.MySql);

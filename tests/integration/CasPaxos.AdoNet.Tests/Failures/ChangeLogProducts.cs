@@ -10,8 +10,13 @@ public sealed class ChangeLogOnMariaDb(MariaDbServers servers) : ChangeLogSuite(
     [Fact]
     public Task A_log_that_needs_a_login_is_made_only_on_request_and_gives_way_to_writes() => OutliveLoginAsync();
 
+    [Theory]
+    [InlineData("TRIGGER ON caspaxos_register")]
+    [InlineData("INSERT ON caspaxos_change")]
+    public Task A_log_whose_definer_lacks_a_right_gives_way_to_writes(string right) => OutliveRightsAsync(right);
+
     [Fact]
-    public Task A_log_whose_definer_lacks_its_rights_gives_way_to_writes() => OutliveRightsAsync();
+    public Task A_log_that_a_silo_could_not_drop_is_made_only_on_request() => OfferOnlyWhatSilosCanDropAsync();
 }
 
 [Trait("Category", "Slow")]
@@ -20,8 +25,13 @@ public sealed class ChangeLogOnMySql(MySqlServers84 servers) : ChangeLogSuite(se
     [Fact]
     public Task A_log_that_needs_a_login_is_made_only_on_request_and_gives_way_to_writes() => OutliveLoginAsync();
 
+    [Theory]
+    [InlineData("TRIGGER ON caspaxos_register")]
+    [InlineData("INSERT ON caspaxos_change")]
+    public Task A_log_whose_definer_lacks_a_right_gives_way_to_writes(string right) => OutliveRightsAsync(right);
+
     [Fact]
-    public Task A_log_whose_definer_lacks_its_rights_gives_way_to_writes() => OutliveRightsAsync();
+    public Task A_log_that_a_silo_could_not_drop_is_made_only_on_request() => OfferOnlyWhatSilosCanDropAsync();
 
     /// <summary>Only this server of the tests has a binary log.</summary>
     [Fact]

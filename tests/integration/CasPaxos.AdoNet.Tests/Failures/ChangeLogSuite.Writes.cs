@@ -103,19 +103,28 @@ public abstract partial class ChangeLogSuite
         Assert.True((await ReadAsync(null)).HasJournal);
     }
 
-    /// <summary>For MariaDB and MySQL. A dump has the triggers, but not the rights of their definer.</summary>
-    protected async Task OutliveRightsAsync()
+    /// <summary>For MariaDB and MySQL.</summary>
+    protected async Task OutliveRightsAsync(string rights)
     {
         await StartAsync();
-        var owner = _cluster;
+        await UseSiloLoginAsync(mayDropTriggers: true);
+        var start = (await ReadAsync(null)).Next;
+
+        await Admin.QueryAsync($"REVOKE {rights} FROM caspaxos_log", Database);
+
+        await AcceptAsync(_cluster, 2, "v2", 0);
+        Assert.False((await ReadAsync(start)).HasJournal);
+    }
+
+    /// <summary>For MariaDB and MySQL.</summary>
+    protected async Task OfferOnlyWhatSilosCanDropAsync()
+    {
+        _cluster = await StartOneAsync();
         await UseSiloLoginAsync();
-        await Admin.QueryAsync("REVOKE ALL PRIVILEGES, GRANT OPTION FROM caspaxos_log");
 
-        var failure = await FailAsync(Acceptor.AcceptAsync("a", B(2), "v2"));
+        Assert.Matches("If '.*'@'localhost' is the login of a silo, give it .* TRIGGER", await OfferAsync(Owner));
 
-        Assert.Contains("change-log off", failure.Message, StringComparison.Ordinal);
-        await AcceptAsync(owner, 2, "v2", 0);
-        Assert.False((await ReadAsync(null)).HasJournal);
+        Assert.False((await Log.LookAsync(1, default)).Exists);
     }
 
     /// <returns>The warning; null if there is none.</returns>

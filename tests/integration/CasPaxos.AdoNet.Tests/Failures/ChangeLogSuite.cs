@@ -334,11 +334,12 @@ public abstract partial class ChangeLogSuite(FailingServers servers) : FailureSu
     }
 
     /// <summary>Opens the replica again with a login that has the rights of a silo.</summary>
-    private async Task<string> UseSiloLoginAsync()
+    private async Task<string> UseSiloLoginAsync(bool mayDropTriggers = false)
     {
         var user = NewName();
         await Admin.CreateLoginAsync(user, "secret");
         await Admin.SetSiloRightsAsync(user, Database, granted: true);
+        await Admin.QueryAsync(mayDropTriggers ? $"GRANT TRIGGER ON {Database}.* TO {user}@localhost" : "SELECT 1");
         Databases[0] = WithDriver(Admin.ConnectionString(Database, user, "secret"));
         _cluster = await OpenAsync();
         return Databases[0];

@@ -1,5 +1,4 @@
 using CasPaxos.Acceptors;
-using CasPaxos.Orleans.Chaos;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.Healing;
@@ -13,7 +12,7 @@ using static CasPaxos.Client.Tests.FailoverServers;
 namespace CasPaxos.Client.Tests;
 
 /// <summary>Replicas come back by themselves after their servers were promoted or restored (rules R1 to R8).</summary>
-public abstract class RejoinSuite(DatabaseProduct product)
+public abstract partial class RejoinSuite(DatabaseProduct product)
 {
     private static readonly string Large = new('x', 300_000);
 
@@ -209,29 +208,27 @@ public abstract class RejoinSuite(DatabaseProduct product)
         }
     }
 
-    [Fact]
-    [Trait("Category", "Slow")]
-    [Trait("Category", "Release")]
-    public async Task The_last_release_works_during_and_after_a_rejoin()
+    /// <summary>For MariaDB and MySQL. A dump has the triggers, but neither their account nor its rights.</summary>
+    private protected async Task RejoinWithBrokenTriggersAsync(string loss)
     {
-        var released = await Baseline.BuildClientAsync(Baseline.Releases.First().Commit);
         await using var cluster = await StartAsync(product);
-        await cluster[1].PromoteAsync();
-        using var interrupted = cluster.NewRejoiner(static (_, _) => throw new OperationCanceledException());
-        await Assert.ThrowsAsync<OperationCanceledException>(() => RunAsync(interrupted));
-
-        await RunReleasedAsync("put", "during", "v");
-        Assert.Equal(0, await cluster[1].CountRegistersAsync(Database, "during"));
+        await cluster.SucceedAsync("cluster", "change-log", "on");
+        await cluster.PromoteAsync(await cluster[1].CopyFilesAsync());
+        await cluster[3].QueryAsync($"{loss}; SET GLOBAL log_bin_trust_function_creators = 1");
+        await cluster.PutAsync("later", "v");
+        cluster.Switch(1);
+        await cluster[3].Server.KillAsync();
         using var rejoiner = cluster.NewRejoiner();
+        await Eventually.ReachedAsync(
+            async () => (await Record.ExceptionAsync(() => rejoiner.RunAsync(default)))?.Message,
+            static problem => problem?.Contains("give the silos TRIGGER", StringComparison.Ordinal) == true);
+
+        await cluster[1].QueryAsync($"GRANT TRIGGER ON {Database}.* TO silo@localhost");
         await RunAsync(rejoiner);
-        await cluster[0].Server.KillAsync();
 
-        await RunReleasedAsync("put", "after", "v");
-        await RunReleasedAsync("get", "during");
-        await RunReleasedAsync("cluster", "history");
-
-        Task RunReleasedAsync(params string[] arguments) => Processes.RunAsync(
-            Processes.Command("dotnet", [Path.Combine(released, "caspaxos-cli.dll"), .. arguments, .. cluster.Direct]));
+        await cluster.RejoinedAsync(1, former: Guid.Empty);
+        Assert.Matches("^(Replica . at .*: on\n){3}", (await cluster.SucceedAsync("cluster", "change-log")).Text);
+        Assert.Equal(1, await cluster[1].CountAsync("caspaxos_change WHERE register_key = 'later'", Database));
     }
 
     /// <summary>Repeats the job as a silo does. After a restart, a request may meet a broken connection.</summary>
@@ -360,7 +357,17 @@ public sealed class RejoinOnPostgres() : RejoinSuite(DatabaseProduct.Postgres)
 }
 
 [Trait("Category", "Slow")]
-public sealed class RejoinOnMariaDb() : RejoinSuite(DatabaseProduct.MariaDb);
+public sealed class RejoinOnMariaDb() : RejoinSuite(DatabaseProduct.MariaDb)
+{
+    [Fact]
+    public Task A_dump_rejoins_without_the_account_of_its_triggers() =>
+        RejoinWithBrokenTriggersAsync("DROP USER caspaxos_log");
+}
 
 [Trait("Category", "Slow")]
-public sealed class RejoinOnMySql() : RejoinSuite(DatabaseProduct.MySql);
+public sealed class RejoinOnMySql() : RejoinSuite(DatabaseProduct.MySql)
+{
+    [Fact]
+    public Task A_dump_rejoins_without_the_rights_of_its_triggers() =>
+        RejoinWithBrokenTriggersAsync("REVOKE ALL PRIVILEGES, GRANT OPTION FROM caspaxos_log");
+}
