@@ -36,8 +36,12 @@ internal sealed class AdoNetMarks(ReplicaSession session, HeadGuard guard, Optim
         }
     }
 
+    /// <remarks>The replica may have rejoined since it was read. The verdict is then about its former self.</remarks>
     public Task EndServiceAsync(string reason) => replica.ChangeAsync(
-        session.Tables, head => head.State.PutBack is null ? head.State with { PutBack = reason } : head.State);
+        session.Tables,
+        head => head.State.PutBack is null && head.State.Store.Incarnation == _read?.State.Store.Incarnation
+            ? head.State with { PutBack = reason }
+            : head.State);
 
     public async Task<OpeningMark> RaiseAsync()
     {

@@ -24,6 +24,7 @@ internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetL
 
     private readonly OptimisticReplica _replica = new(TimeProvider.System, AdoNetAcceptor.NewGeneration);
     private Guid? _firstIncarnation;
+    private volatile bool _hasRejoined;
 
     public string Address => database.Address;
 
@@ -35,6 +36,8 @@ internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetL
 
     /// <summary>The pool of the application may keep connections to a former primary. These are new ones.</summary>
     private AdoNetDatabase Fresh => database.WithoutBorrowing(mayFallBack: true);
+
+    private AdoNetDatabase Current => _hasRejoined ? Fresh : database;
 
     private AdoNetLimits Limits => limits;
 
@@ -118,9 +121,8 @@ internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetL
     public OpenedSlot Open(Configuration configuration, int slot, SlotServers servers)
     {
         var identity = new ReplicaIdentity(configuration.ClusterId, slot, configuration.Incarnations[slot]);
-        _firstIncarnation ??= identity.Incarnation;
-        var used = identity.Incarnation == _firstIncarnation ? database : Fresh;
-        var acceptor = new AdoNetAcceptor(used, PlaceOf(slot), identity, limits, servers);
+        _hasRejoined |= identity.Incarnation != (_firstIncarnation ??= identity.Incarnation);
+        var acceptor = new AdoNetAcceptor(Current, PlaceOf(slot), identity, limits, servers);
         return new OpenedSlot(acceptor, identity.Incarnation, CanList: true, acceptor.StatusAsync)
         {
             LacksTls = () => database.LacksTls,
@@ -273,7 +275,7 @@ internal sealed class AdoNetSlotStore(AdoNetDatabase database, int slot, AdoNetL
     private async Task<T> RunAsync<T>(
         Func<ReplicaSession, Task<T>> step, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var session = await ReplicaSession.OpenAsync(database, limits.ConnectTimeout, cancellationToken);
+        var session = await ReplicaSession.OpenAsync(Current, limits.ConnectTimeout, cancellationToken);
         var answer = UseAsync();
         answer.IgnoreFailure();
         return await answer.WaitAsync(timeout, cancellationToken);

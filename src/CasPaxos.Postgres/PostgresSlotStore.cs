@@ -15,6 +15,7 @@ internal sealed class PostgresSlotStore : IRefillableStore, IRejoinableStore, IC
     private readonly PostgresAcceptorOptions _options;
     private readonly string _place;
     private Guid? _firstIncarnation;
+    private volatile bool _hasRejoined;
 
     /// <param name="database">How to connect to the database.</param>
     /// <param name="slot">The slot's number, or the position of the database in the application's list.</param>
@@ -61,6 +62,8 @@ internal sealed class PostgresSlotStore : IRefillableStore, IRejoinableStore, IC
     private SlotDatabase Fresh =>
         _database.DataSource is null ? _database : _database.WithoutBorrowing() with { Fallback = _database };
 
+    private SlotDatabase Current => _hasRejoined ? Fresh : _database;
+
     /// <inheritdoc/>
     public async Task<SlotFacts> ProbeAsync(CancellationToken cancellationToken)
     {
@@ -69,7 +72,7 @@ internal sealed class PostgresSlotStore : IRefillableStore, IRejoinableStore, IC
         deadline.CancelAfter(_options.ConnectTimeout + _options.StatementTimeout + _options.AnswerGrace);
         try
         {
-            using var pool = ConnectionPool.Open(_database, _options, verify: null);
+            using var pool = ConnectionPool.Open(Current, _options, verify: null);
             return await pool.UseAsync(connection => ProbeAsync(connection, facts, deadline.Token), deadline.Token);
         }
         catch (Exception failure) when (!cancellationToken.IsCancellationRequested)
@@ -138,9 +141,8 @@ internal sealed class PostgresSlotStore : IRefillableStore, IRejoinableStore, IC
     public OpenedSlot Open(Configuration configuration, int slot, SlotServers servers)
     {
         var identity = new SlotIdentity(configuration.ClusterId, slot, configuration.Incarnations[slot]);
-        _firstIncarnation ??= identity.Incarnation;
-        var database = identity.Incarnation == _firstIncarnation ? _database : Fresh;
-        var acceptor = new PostgresAcceptor(database, identity, _options, servers);
+        _hasRejoined |= identity.Incarnation != (_firstIncarnation ??= identity.Incarnation);
+        var acceptor = new PostgresAcceptor(Current, identity, _options, servers);
         return new OpenedSlot(acceptor, identity.Incarnation, CanList: true, acceptor.StatusAsync)
         {
             LacksTls = LacksTls,
@@ -200,7 +202,7 @@ internal sealed class PostgresSlotStore : IRefillableStore, IRejoinableStore, IC
     {
         try
         {
-            using var pool = ConnectionPool.Open(_database, _options, verify: null);
+            using var pool = ConnectionPool.Open(Current, _options, verify: null);
             await pool.UseAsync(
                 async connection =>
                 {

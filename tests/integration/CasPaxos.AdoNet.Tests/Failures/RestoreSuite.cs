@@ -193,7 +193,30 @@ public abstract class RestoreSuite(FailingServers servers) : FailureSuite(server
 
 public sealed class RestoreOnPostgres(PostgresServers servers) : RestoreSuite(servers), IClassFixture<PostgresServers>;
 
-public sealed class RestoreOnMariaDb(MariaDbServers servers) : RestoreSuite(servers), IClassFixture<MariaDbServers>;
+public sealed class RestoreOnMariaDb(MariaDbServers servers) : RestoreSuite(servers), IClassFixture<MariaDbServers>
+{
+    [Fact]
+    public async Task A_late_verdict_does_not_end_a_replica_that_has_rejoined_meanwhile()
+    {
+        await CreateDatabaseAsync();
+        var first = await Replicas.InitializeAsync(Owner);
+        var store = (AdoNetSlotStore)Replicas.StoresOf(Owner)[0];
+        var replica = new OptimisticReplica(TimeProvider.System, AdoNetAcceptor.NewGeneration);
+
+        await store.WriteAsync(
+            async session =>
+            {
+                var marks = new AdoNetMarks(session, new(first.ClusterId, first.Incarnations[0], replica), replica);
+                await marks.ReadAsync();
+                await replica.ChangeAsync(session.Tables, static head =>
+                    head.State with { Store = head.State.Store with { Incarnation = Guid.NewGuid() } });
+                await marks.EndServiceAsync("It lacks a mark.");
+            },
+            default);
+
+        Assert.Null((await store.ProbeAsync(default)).Opening!.PutBack);
+    }
+}
 
 [Trait("Category", "Slow")]
 public sealed class RestoreOnMySql(MySqlServers84 servers) : RestoreSuite(servers), IClassFixture<MySqlServers84>;

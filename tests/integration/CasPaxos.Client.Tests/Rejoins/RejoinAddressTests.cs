@@ -43,6 +43,12 @@ public sealed class RejoinAddressTests
 
         Assert.Equal(2, client.Configuration.Epoch);
         Assert.Null((await opened.Open(client.Configuration)[1]!.StatusAsync(default)).Problem);
+
+        // The next rejoin examines replica 1, whose former primary still runs.
+        await cluster[0].PromoteAsync();
+        await RejoinSuite.RunAsync(rejoiner);
+
+        Assert.Equal(3, client.Configuration.Epoch);
     }
 
     [Fact]

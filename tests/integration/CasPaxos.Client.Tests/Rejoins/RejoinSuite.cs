@@ -232,7 +232,7 @@ public abstract partial class RejoinSuite(DatabaseProduct product)
     }
 
     /// <summary>Repeats the job as a silo does. After a restart, a request may meet a broken connection.</summary>
-    private protected static Task RunAsync(Registers.Rejoining.Rejoiner rejoiner) => Eventually.ReachedAsync(
+    internal static Task RunAsync(Registers.Rejoining.Rejoiner rejoiner) => Eventually.ReachedAsync(
         async () =>
         {
             try
