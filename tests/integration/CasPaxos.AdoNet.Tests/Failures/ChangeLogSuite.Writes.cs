@@ -47,7 +47,7 @@ public abstract partial class ChangeLogSuite
         const long Trimming = 250 * 251 * 16;
         long[] old = [.. Enumerable.Range(-3, 6).Select(static i => Trimming - ChangeLogRules.KeptIds + i)];
         await StartAsync();
-        var entries = old.Append(Trimming - 1)
+        var entries = old.Append(IsPostgres ? -1 : Trimming - 1) // The first mark, or the id before.
             .Select(id => IsPostgres ? $"({id}, 0, gen_random_uuid(), 'old')" : $"({id}, 'old', '')");
         await Admin.QueryAsync(
             $"INSERT INTO {Table} VALUES {string.Join(", ", entries)}" +
