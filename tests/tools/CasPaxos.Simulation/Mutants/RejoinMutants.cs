@@ -77,7 +77,7 @@ internal static class RejoinMutants
             "While another replica is silent, the marks decide about an unproved start (rule R8).",
             new Patch("client/SlotMarks.cs", ".IsUnproved &&", ".IsUnproved && answers.Count == others().Count &&"))
         {
-            From = 5,
+            From = 205,
         },
     ];
 
