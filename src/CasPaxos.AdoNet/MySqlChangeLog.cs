@@ -76,14 +76,16 @@ internal sealed class MySqlChangeLog(AdoNetAcceptor acceptor) : IChangeTable
     /// </summary>
     public static async Task RenewIfBrokenAsync(SqlConnectionUse sql, Exception failure)
     {
-        if (await DetachIfBrokenAsync(sql, failure))
-        {
-            await WithLockAsync(sql, RenewAsync).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
+        await WithLockAsync(sql, RenewAsync).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
+        // Another silo may have renewed them since the failure, so the test is repeated under the lock.
         async Task RenewAsync()
         {
-            if (await sql.QueryAsync(Examine) is [[["1", "0"]], [[var comment]], ..] && comment == ClusterLogs.Label
+            await sql.ExecuteAsync("ROLLBACK");
+            var found = await sql.QueryAsync(Examine);
+            if (found[0][0][0] == "1" && await MySqlRights.FailsWriteAsync(sql)
+                && await DetachIfBrokenAsync(sql, failure)
+                && found is [[[_, "0"]], [[var comment]], ..] && comment == ClusterLogs.Label
                 && await MySqlRights.TryAsync(sql, MySqlRights.UseLog) == 0)
             {
                 await DropTriggersAsync(sql, ["check"]);

@@ -57,7 +57,7 @@ internal static class MySqlRights
     {
         try
         {
-            await session.Sql.ExecuteAsync(Write, ("key", (byte[])[0xFF, .. Guid.NewGuid().ToByteArray()]));
+            await session.Sql.ExecuteAsync(Write, NewKey());
         }
         catch (DbException failure) when (AdoNetDriver.NumberOf(failure) is var error && (session.Dialect.IsFull(error)
             || session.Dialect.IsLockTimeout(error) || session.Dialect.IsConflict(error)))
@@ -76,39 +76,51 @@ internal static class MySqlRights
     public static async Task<bool> AreTriggersCauseAsync(SqlConnectionUse sql, Exception failure) =>
         AdoNetDriver.NumberOf(failure) switch
         {
-            DefinerMissing => true,
+            DefinerMissing => await FailsWriteAsync(sql), // The triggers may have been made again meanwhile.
             TableMissing => await TryAsync(sql, UseLog) == TableMissing,
             _ => await TryAsync(sql, UseOwn) == 0,
         };
 
+    public static async Task<bool> FailsWriteAsync(SqlConnectionUse sql) => await TryAsync(sql, Write, NewKey()) != 0;
+
     /// <summary>Says why a silo may be unable to drop triggers; null if nothing shows that.</summary>
     public static async Task<string?> FindObstacleAsync(SqlConnectionUse sql) =>
-        await sql.QueryAsync(FindHelpless) switch
-        {
-            [[["1"]], ..] => "With a binary log, MariaDB needs: SET GLOBAL log_bin_trust_function_creators = 1.",
-            [_, [[var account], ..], ..] => $"If {account} is the login of a silo, give it the right TRIGGER.",
-            _ => null,
-        };
+        await TryAsync(sql, "SELECT 1 FROM mysql.db LIMIT 0") != 0
+            ? "This login cannot see their rights. Use that of an administrator, with SELECT on the schema mysql."
+            : await sql.QueryAsync(FindHelpless) switch
+            {
+                [[["1"]], ..] => "With a binary log, MariaDB needs: SET GLOBAL log_bin_trust_function_creators = 1.",
+                [_, [[var account], ..], ..] => $"If {account} is the login of a silo, give it the right TRIGGER.",
+                _ => null,
+            };
 
     /// <returns>The error for a right or a table that the statements lack; 0 if they have run.</returns>
-    public static async Task<int> TryAsync(SqlConnectionUse sql, string statements)
+    public static async Task<int> TryAsync(
+        SqlConnectionUse sql, string statements, params (string Name, object? Value)[] parameters)
     {
         try
         {
-            await sql.ExecuteAsync(statements);
+            await sql.ExecuteAsync(statements, parameters);
             return 0;
         }
-        catch (DbException failure) when (AreLacking(failure))
+        catch (DbException failure)
         {
-            await sql.ExecuteAsync("ROLLBACK");
+            await sql.ExecuteAsync("ROLLBACK"); // The connection stays in use.
+            if (!AreLacking(failure))
+            {
+                throw;
+            }
+
             return AdoNetDriver.NumberOf(failure);
         }
     }
 
     public static AcceptorUnavailableException WithRemedy(AcceptorUnavailableException failure) => new(
         $"{failure.Message} A silo needs SELECT, INSERT, UPDATE and DELETE. If a change log has lost its table or " +
-        $"the account that its triggers name, give the silos TRIGGER too, or run '{ClusterLogs.Command} off' as the " +
-        "owner, and then 'on'.",
+        "the account that its triggers name, give the silos TRIGGER too, and with a binary log set " +
+        $"log_bin_trust_function_creators. Or run '{ClusterLogs.Command} off' as the owner, and then 'on'.",
         failure.MayHaveTakenEffect,
         failure.InnerException);
+
+    private static (string Name, object? Value) NewKey() => ("key", (byte[])[0xFF, .. Guid.NewGuid().ToByteArray()]);
 }

@@ -120,8 +120,9 @@ public abstract partial class ChangeLogSuite
     protected async Task OfferOnlyWhatSilosCanDropAsync()
     {
         _cluster = await StartOneAsync();
-        await UseSiloLoginAsync();
+        var blind = await UseSiloLoginAsync();
 
+        Assert.Contains("cannot see their rights", await OfferAsync(blind), StringComparison.Ordinal);
         Assert.Matches("If '.*'@'localhost' is the login of a silo, give it .* TRIGGER", await OfferAsync(Owner));
 
         Assert.False((await Log.LookAsync(1, default)).Exists);
