@@ -1,6 +1,7 @@
 using System.CommandLine;
 using CasPaxos.Changes;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Orleans.Validation;
 using CasPaxos.Registers;
 
 namespace CasPaxos.Client;
@@ -34,6 +35,13 @@ internal static class OperationCommand
         HelpName = "TOKEN",
     };
 
+    private static readonly Option<string?> TimeToLive = new("--ttl")
+    {
+        Description = "The register expires after this time, such as 10m or 30d. put, create and cas replace its " +
+            "deadline, or remove it without this option. incr and append keep a deadline that it has.",
+        HelpName = "TIME",
+    };
+
     /// <summary>The command that raises or removes a fence.</summary>
     public static Command Fence()
     {
@@ -64,7 +72,7 @@ internal static class OperationCommand
                 "For the key of a grain's state: prints the state itself, unpacked, and a binary one as JSON.",
         };
         var command = new Command(
-            "get", "Prints the value of a register, without changes. Linearizable. --json prints the ETag too.")
+            "get", "Prints the value of a register, without changes. Linearizable. --json adds its ETag and TTL.")
         {
             Key, stale, isSealed, state,
         };
@@ -109,7 +117,7 @@ internal static class OperationCommand
     public static Command OfValue(string name, string description, Func<ReadOnlyMemory<byte>, Change> change)
     {
         var source = new ValueSource();
-        var command = new Command(name, description) { Key };
+        var command = new Command(name, description) { Key, TimeToLive };
         source.AddTo(command);
         RunChange(command, async context => change(await source.ReadAsync(context.Parsed, context.Token)));
         return command;
@@ -127,6 +135,7 @@ internal static class OperationCommand
         };
         var command = new Command(
             "cas", "Writes a value if the register still has the given ETag. Prints the new ETag.") { Key, etag };
+        command.Add(TimeToLive);
         source.AddTo(command);
         RunChange(command, async context =>
         {
@@ -144,9 +153,14 @@ internal static class OperationCommand
             Description = "Deletes the register only if it has this ETag.",
             HelpName = "ETAG",
         };
-        var command = new Command("delete", "Deletes a register.") { Key, etag };
-        RunChange(command, context => Task.FromResult<Change>(
-            new Change.Delete(context.Get(etag) is { } text ? ParseETag(text, "--etag") : null)));
+        var command = new Command("delete", "Deletes a register, or all with a prefix.")
+        {
+            Key, etag, PrefixDeleteCommand.Prefix, PrefixDeleteCommand.DryRun, Id, Since, Token,
+        };
+        CommandLineProgram.SetAction(command, context => PrefixDeleteCommand.IsMeant(context, etag, Id, Since)
+            ? PrefixDeleteCommand.RunAsync(context, context.Get(Key), ReadToken(context))
+            : ChangeAsync(context, command.Name, _ => Task.FromResult<Change>(
+                new Change.Delete(context.Get(etag) is { } text ? ParseETag(text, "--etag") : null))));
         return command;
     }
 
@@ -161,7 +175,7 @@ internal static class OperationCommand
         var command = new Command(
             "incr", "Adds to a number in decimal digits, and prints the sum. A missing register counts as 0.")
         {
-            Key, by,
+            Key, by, TimeToLive,
         };
         RunChange(command, context => Task.FromResult<Change>(new Change.Increment(context.Get(by))));
         return command;
@@ -172,22 +186,30 @@ internal static class OperationCommand
         command.Add(Id);
         command.Add(Since);
         command.Add(Token);
-        Run(command, async (context, key) =>
+        CommandLineProgram.SetAction(command, context => ChangeAsync(context, command.Name, read));
+    }
+
+    private static async Task<int> ChangeAsync(
+        CommandContext context, string command, Func<CommandContext, Task<Change>> read)
+    {
+        var key = ParseKey(context.Get(Key));
+        var (id, since) = ReadRetry(context);
+        var operation = new Operation(id, await read(context), RetryPosition: since)
         {
-            var (id, since) = ReadRetry(context);
-            var operation = new Operation(id, await read(context), RetryPosition: since)
-            {
-                Token = context.Get(Token) is { } fence ? FencingToken.Parse(fence) : null,
-            };
-            new ChangeCatalog(int.MaxValue).Validate(operation.Change); // Finds invalid input before connecting.
-            return await ExecuteAsync(context, command.Name, key, operation, async token =>
-            {
-                await using var service = await context.ConnectAsync();
-                return (since is null ? await service.LearnPositionAsync(key, token) : null)
-                    ?? await service.Registers.ExecuteAsync(key, operation, context.Settings.Timeout, token);
-            });
+            Token = ReadToken(context),
+            TimeToLive = context.Get(TimeToLive) is { } time ? DurationText.ReadTimeToLive("--ttl", time) : null,
+        };
+        new ChangeCatalog(int.MaxValue).Validate(operation.Change); // Finds invalid input before connecting.
+        return await ExecuteAsync(context, command, key, operation, async token =>
+        {
+            await using var service = await context.ConnectAsync();
+            return (since is null ? await service.LearnPositionAsync(key, token) : null)
+                ?? await service.Registers.ExecuteAsync(key, operation, context.Settings.Timeout, token);
         });
     }
+
+    private static FencingToken? ReadToken(CommandContext context) =>
+        context.Get(Token) is { } fence ? FencingToken.Parse(fence) : null;
 
     private static void Run(Command command, Func<CommandContext, RegisterKey, Task<int>> run) =>
         CommandLineProgram.SetAction(command, context => run(context, ParseKey(context.Get(Key))));

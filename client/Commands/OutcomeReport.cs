@@ -141,6 +141,11 @@ internal sealed class OutcomeReport(CommandContext context, string command, Regi
                     json.WriteString("appliedETag", applied.ETag.ToString());
                 }
 
+                if (applied.TimeToLive is { } left)
+                {
+                    json.WriteNumber("ttlSeconds", (long)left.TotalSeconds);
+                }
+
                 WriteCurrent(json, applied.Current, withValue: IsRead || operation.Change is Change.Increment);
                 break;
             case Outcome.Refused refused:

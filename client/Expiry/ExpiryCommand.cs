@@ -9,7 +9,8 @@ internal static class ExpiryCommand
 {
     public static readonly Option<string?> Storage = new("--storage")
     {
-        Description = "Only the grain storage with this name. Default: all that have had a setting of expiry.",
+        Description = "Only the grain storage with this name, or 'registers' for the registers with a time to live. " +
+            "Default: all that have had a setting of expiry.",
         HelpName = "NAME",
     };
 
@@ -60,7 +61,7 @@ internal static class ExpiryCommand
                 {
                     one.Settings.Service,
                     one.Settings.Storage,
-                    one.Settings.Rules,
+                    rules = one.Settings.IsOfRegisters ? [] : one.Settings.Rules,
                     rest = one.FindRest(now),
                     one.Strangers,
                     one.LastSweep,
@@ -72,7 +73,7 @@ internal static class ExpiryCommand
     private static IEnumerable<string> Describe(ExpiryRecord record, DateTimeOffset now) =>
     [
         $"{NameOf(record.Settings)}: {(record.FindRest(now) is { } rest ? $"expiry rests. {rest}" : "expiry works.")}",
-        .. Describe(record.Settings),
+        .. record.Settings.IsOfRegisters ? [] : Describe(record.Settings),
         .. record.Strangers.Select(static silo => $"  without these settings: silo {ShellText.Escape(silo)}"),
         record.LastSweep is { } sweep
             ? $"  last sweep at {sweep.At:u}: {sweep.Deleted:N0} deleted, {sweep.Expiring:N0} not due yet, " +

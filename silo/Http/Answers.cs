@@ -20,6 +20,9 @@ internal static class Answers
     /// <summary>In a request: the token of the caller's lock (rule 26).</summary>
     public const string FencingToken = "Fencing-Token";
 
+    /// <summary>In the response to a read: the seconds until the register expires.</summary>
+    public const string TimeToLive = "Time-To-Live";
+
     /// <summary>Executes a request, and answers invalid input and missing rights.</summary>
     public static async Task TranslateAsync(HttpContext context, Func<Task> handle)
     {

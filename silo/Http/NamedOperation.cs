@@ -18,6 +18,8 @@ internal sealed record NamedOperation(Guid Name, Position? Since, Change Change)
         "The change does not fit the current value. But an earlier request may still be applied, and the record has " +
         "no room to prevent this.";
 
+    public TimeSpan? TimeToLive { get; init; }
+
     /// <summary>Reads the change's id and position from the headers.</summary>
     /// <exception cref="BadRequestException">A header is malformed or missing.</exception>
     public static NamedOperation Of(HttpRequest request, Change change)
@@ -59,7 +61,10 @@ internal sealed record NamedOperation(Guid Name, Position? Since, Change Change)
     {
         // It is not known whether this is the first request, so it is sent like one. An outcome that says "not applied"
         // is then about this request alone. This is all that the caller of a first request needs.
-        var operation = new Operation(ToId(), Change, FirstPosition: Since, Overtaken: Since is not null);
+        var operation = new Operation(ToId(), Change, FirstPosition: Since, Overtaken: Since is not null)
+        {
+            TimeToLive = TimeToLive,
+        };
         var outcome = await registers.ExecuteAsync(key, operation, timeout: null, cancellation);
         if (Since is { } since && !IsFinal(outcome))
         {
@@ -95,7 +100,7 @@ internal sealed record NamedOperation(Guid Name, Position? Since, Change Change)
             _ => throw new System.Diagnostics.UnreachableException($"{Change} has no request."),
         };
         using var request = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        request.AppendData(Encoding.UTF8.GetBytes($"{kind}\n"));
+        request.AppendData(Encoding.UTF8.GetBytes(TimeToLive is { } time ? $"{kind} ttl {time}\n" : $"{kind}\n"));
         request.AppendData(bytes.Span);
         return OperationId.Of(SHA256.HashData(Name.ToByteArray()), request.GetHashAndReset());
     }

@@ -1,6 +1,7 @@
 using CasPaxos.Changes;
 using CasPaxos.Orleans;
 using CasPaxos.Orleans.Access;
+using CasPaxos.Orleans.Validation;
 using CasPaxos.Registers;
 using Microsoft.Extensions.Options;
 
@@ -18,7 +19,14 @@ internal sealed class RegisterApi(
 
     /// <summary>Executes a request, and writes the response.</summary>
     public Task HandleAsync(HttpContext context, RegisterPath path) => Answers.TranslateAsync(
-        context, () => path.EscapedKey is null ? ListAsync(context) : RouteAsync(context, path));
+        context, () => path.EscapedKey is null ? RouteManyAsync(context) : RouteAsync(context, path));
+
+    private Task RouteManyAsync(HttpContext context) => context.Request.Method switch
+    {
+        var method when HttpMethods.IsGet(method) || HttpMethods.IsHead(method) => ListAsync(context),
+        var method when HttpMethods.IsDelete(method) => DeletePrefixAsync(context),
+        _ => Answers.NotAllowedAsync(context, "GET, HEAD, DELETE"),
+    };
 
     private Task RouteAsync(HttpContext context, RegisterPath path)
     {
@@ -82,6 +90,7 @@ internal sealed class RegisterApi(
             response.ContentType = "application/octet-stream";
             response.ContentLength = current.Payload.Length;
             response.Headers.XContentTypeOptions = "nosniff";
+            response.Headers[Answers.TimeToLive] = read.TimeToLive is { } left ? $"{(long)left.TotalSeconds}" : null;
             if (HttpMethods.IsGet(context.Request.Method))
             {
                 await response.Body.WriteAsync(current.Payload, context.RequestAborted);
@@ -112,7 +121,7 @@ internal sealed class RegisterApi(
 
     private async Task PutAsync(HttpContext context, RegisterKey key)
     {
-        QueryReader.Allow(context.Request);
+        QueryReader.Allow(context.Request, "ttl");
         var conditions = Preconditions.Of(context.Request);
         var expected = conditions.Expected();
         if (conditions.NoneMatch is not null || (conditions.MustBeAbsent && expected is not null))
@@ -131,7 +140,7 @@ internal sealed class RegisterApi(
 
     private async Task AppendAsync(HttpContext context, RegisterKey key)
     {
-        QueryReader.Allow(context.Request);
+        QueryReader.Allow(context.Request, "ttl");
         Preconditions.Of(context.Request).RefuseAny("append");
         await WriteAsync(context, key, new Change.Append(await RequestBody.ReadAsync(context, ValueBytesMax)));
     }
@@ -184,7 +193,7 @@ internal sealed class RegisterApi(
     private async Task IncrementAsync(HttpContext context, RegisterKey key)
     {
         var request = context.Request;
-        QueryReader.Allow(request, "by");
+        QueryReader.Allow(request, "by", "ttl");
         Preconditions.Of(request).RefuseAny("increment");
         RequestBody.RefuseAny(request, "…/increment?by=5 adds 5.");
         var by = QueryReader.Number(request, "by", 1, long.MinValue, long.MaxValue);
@@ -200,15 +209,9 @@ internal sealed class RegisterApi(
         await context.Response.Body.WriteAsync(applied.Current.Payload, context.RequestAborted);
     }
 
-    private async Task ListAsync(HttpContext context)
+    private Task ListAsync(HttpContext context)
     {
         var request = context.Request;
-        if (!HttpMethods.IsGet(request.Method) && !HttpMethods.IsHead(request.Method))
-        {
-            await Answers.NotAllowedAsync(context, "GET, HEAD");
-            return;
-        }
-
         QueryReader.Allow(request, "prefix", "after", "limit");
         var limit = (int)QueryReader.Number(request, "limit", ListQuery.LimitDefault, 1, RegisterPage.Max);
         var (prefix, after) = (QueryReader.Text(request, "prefix") ?? "", QueryReader.Text(request, "after"));
@@ -218,6 +221,40 @@ internal sealed class RegisterApi(
             After = string.IsNullOrEmpty(after) ? null : new RegisterKey(after),
             Limit = limit,
         };
+        return RunListingAsync(context, async () =>
+        {
+            var page = keys.Admitted(await registers.ListAsync(query, context.RequestAborted));
+            return (StatusCodes.Status200OK, new
+            {
+                registers = page.Registers.Select(one => new { key = one.Key.Text, etag = one.ETag.ToString() }),
+                unreadable = page.Unreadable.Select(one => new { key = one.Key.Text, problem = one.Problem }),
+                next = page.Next?.Text,
+            });
+        });
+    }
+
+    private Task DeletePrefixAsync(HttpContext context)
+    {
+        var request = context.Request;
+        QueryReader.Allow(request, "prefix", "dryRun");
+        Preconditions.Of(request).RefuseAny("A delete by prefix");
+        var (prefix, dryRun) = (QueryReader.Text(request, "prefix") ?? "", QueryReader.Flag(request, "dryRun"));
+        keys.Admit(prefix);
+        PrefixDeletion.Validate(prefix);
+        context.Features.Get<Caller>()?.Demand(dryRun ? AccessRights.Read : AccessRights.Write, prefix);
+        var fenced = WithToken(request);
+        return RunListingAsync(context, async () =>
+        {
+            var result = await fenced.DeleteByPrefixAsync(prefix, dryRun, context.RequestAborted);
+            return (
+                result.IsComplete ? StatusCodes.Status200OK : StatusCodes.Status409Conflict,
+                new { dryRun, result.Deleted, result.Failed, result.IsComplete, result.Problems });
+        });
+    }
+
+    /// <summary>Runs a request that lists registers, if there is room for it, and writes the response.</summary>
+    private async Task RunListingAsync(HttpContext context, Func<Task<(int Status, object Body)>> run)
+    {
         if (!_listings.Wait(0))
         {
             await Answers.TooManyAsync(
@@ -226,10 +263,10 @@ internal sealed class RegisterApi(
             return;
         }
 
-        RegisterPage page;
+        (int Status, object Body) answer;
         try
         {
-            page = keys.Admitted(await registers.ListAsync(query, context.RequestAborted));
+            answer = await run();
         }
         catch (RegisterGrainException failure)
         {
@@ -241,23 +278,24 @@ internal sealed class RegisterApi(
             _listings.Release();
         }
 
-        await Answers.WriteAsync(context, StatusCodes.Status200OK, new
-        {
-            registers = page.Registers.Select(one => new { key = one.Key.Text, etag = one.ETag.ToString() }),
-            unreadable = page.Unreadable.Select(one => new { key = one.Key.Text, problem = one.Problem }),
-            next = page.Next?.Text,
-        });
+        await Answers.WriteAsync(context, answer.Status, answer.Body);
     }
+
+    private IRegisterClient WithToken(HttpRequest request) => request.Headers[Answers.FencingToken] is [_, ..] token
+        ? registers.WithToken(FencingToken.Parse(token.ToString()))
+        : registers;
 
     /// <summary>
     /// Applies a change under the caller's id, or under a generated one, and returns the id in the headers.
     /// </summary>
     private async Task<Outcome> ExecuteAsync(HttpContext context, RegisterKey key, Change change)
     {
-        var operation = NamedOperation.Of(context.Request, change);
-        var fenced = context.Request.Headers[Answers.FencingToken] is [_, ..] token
-            ? registers.WithToken(FencingToken.Parse(token.ToString()))
-            : registers;
+        var request = context.Request;
+        var operation = NamedOperation.Of(request, change) with
+        {
+            TimeToLive = QueryReader.Text(request, "ttl") is { } time ? DurationText.ReadTimeToLive("ttl", time) : null,
+        };
+        var fenced = WithToken(request);
         var headers = context.Response.Headers;
         headers[Answers.OperationId] = operation.Name.ToString("N");
         var outcome = await operation.ExecuteAsync(fenced, key, context.RequestAborted);

@@ -104,8 +104,11 @@ internal sealed class OperationSender(
                 ? operation with { FirstPosition = _since, Overtaken = _overtaken }
             : operation with { RetryPosition = _since };
         _attempts++;
-        var verb = operation.Token is null ? RequestVerb.Execute : RequestVerb.ExecuteFenced;
-        _sent.Add(AskAsync(new(verb, key.Text, OperationMessage.From(next, Left())), cancellationToken));
+        var message = OperationMessage.From(next, Left());
+        var verb = message.TimeToLive is not null ? RequestVerb.ExecuteExpiring
+            : operation.Token is null ? RequestVerb.Execute
+            : RequestVerb.ExecuteFenced;
+        _sent.Add(AskAsync(new(verb, key.Text, message), cancellationToken));
     }
 
     private async Task<OutcomeMessage> AskAsync(RequestMessage request, CancellationToken cancellationToken)

@@ -3,7 +3,7 @@ namespace CasPaxos.Orleans.Admin;
 /// <summary>The expiry of one grain storage.</summary>
 public sealed class ExpiryStatus
 {
-    /// <summary>The name of the storage.</summary>
+    /// <summary>The name of the storage; <c>registers</c> for the registers with a time to live.</summary>
     public required string Storage { get; init; }
 
     /// <summary>Why no state expires at present; null if expiry works.</summary>

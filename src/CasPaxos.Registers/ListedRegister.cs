@@ -10,4 +10,10 @@ public readonly record struct ListedRegister(RegisterKey Key, ETag ETag)
 
     /// <summary>The fence, if values were requested from the acceptors themselves.</summary>
     internal FencingToken? Fence { get; init; }
+
+    /// <summary>The deadline, under the same condition.</summary>
+    internal Records.Lifetime? Lifetime { get; init; }
+
+    internal static ListedRegister Of(RegisterKey key, Records.RegisterRecord record) =>
+        new(key, record.View.ETag) { Value = record.Payload, Fence = record.Fence, Lifetime = record.Lifetime };
 }

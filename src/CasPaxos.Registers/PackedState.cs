@@ -90,6 +90,14 @@ internal static class PackedState
         return page with { Registers = registers };
     }
 
+    /// <summary>Each storage chooses its prefix, so only the form of a key tells.</summary>
+    public static bool IsKeyOfState(string key) => !PartKeys.Contains(key)
+        && (key.AsSpan().Count('/') == 4 || (key.Length > HashChars && key.AsSpan(..^HashChars).EndsWith("/#")));
+
+    /// <summary>True if a value begins as that of a state does. No text does.</summary>
+    public static bool LooksLikeState(ReadOnlySpan<byte> value) =>
+        Root.IsRoot(value) || ExpiryMark.HasHead(value) || value is [>= PlainFormat and <= LastFormat, _, ..];
+
     private static byte[]? TryExpand(ReadOnlySpan<byte> stored, int bytesMax)
     {
         var head = ExpiryMark.HeadLength(stored);
@@ -106,10 +114,6 @@ internal static class PackedState
         plain[head + 1] = (byte)(flags & ~IsPacked);
         return plain;
     }
-
-    /// <summary>Each storage chooses its prefix, so only the form of a key tells.</summary>
-    private static bool IsKeyOfState(string key) => !PartKeys.Contains(key)
-        && (key.AsSpan().Count('/') == 4 || (key.Length > HashChars && key.AsSpan(..^HashChars).EndsWith("/#")));
 
     private static int? FindContent(ReadOnlySpan<byte> value, int head)
     {

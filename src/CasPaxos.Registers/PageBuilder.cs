@@ -68,6 +68,7 @@ internal sealed class PageBuilder(ListQuery query, Configuration configuration)
     {
         Value = query.WithValues ? read.Current.Payload : default,
         Fence = query.WithValues ? read.Fence : null,
+        Lifetime = query.WithValues ? read.Lifetime : null,
     });
 
     public RegisterPage ToPage(RegisterKey? next)
@@ -97,6 +98,6 @@ internal sealed class PageBuilder(ListQuery query, Configuration configuration)
         var record = RecordCodec.Decode(row.Value);
 
         // The rows of a reply share their bytes. A caller that keeps one value must not keep them all.
-        return new ListedRegister(key, record.View.ETag) { Value = record.Payload.ToArray(), Fence = record.Fence };
+        return ListedRegister.Of(key, record) with { Value = record.Payload.ToArray() };
     }
 }

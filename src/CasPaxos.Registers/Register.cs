@@ -31,6 +31,13 @@ public sealed class Register<T>
     /// <summary>The register's key.</summary>
     public RegisterKey Key { get; }
 
+    /// <summary>
+    /// Returns the same register for writes after which it expires. Each of them begins the time anew, and a write
+    /// without a time to live makes the register permanent. Reads change nothing.
+    /// </summary>
+    /// <param name="timeToLive">Above 0, and at most 10,000 days.</param>
+    public Register<T> WithTimeToLive(TimeSpan timeToLive) => new(_client.WithTimeToLive(timeToLive), Key, _serializer);
+
     /// <summary>Reads the register, linearizably.</summary>
     public async Task<RegisterState<T>> ReadAsync(CancellationToken cancellationToken = default) =>
         (await ChangeAsync(new Change.Read(), cancellationToken)).Current;

@@ -95,6 +95,7 @@ public sealed class RegisterClient : IRegisterClient, IHasParts, IHasEnvironment
         Background = new BackgroundBudget(
             _time, () => Configurations.Stripes[0].Queues.Max(static queue => IDiskAcceptor.DebtOf(queue.Acceptor)));
         (Lister, Slots, Sweeper) = (new Lister(this), new SlotAccess(this), new Sweeper(this));
+        Lifetimes = new Lifetimes(this);
         _hosts = new ProposerHosts(NewHost, _options, _time);
         _stripeOf = stripeOf;
         _configurations = new ConfigurationSource(configuration, stripes, connect, _options, RunningTime);
@@ -159,8 +160,9 @@ public sealed class RegisterClient : IRegisterClient, IHasParts, IHasEnvironment
 
         // The code below does not need the caller's scheduler, and must not keep it busy: it may belong to a grain or
         // to a user interface.
-        var outcome = await ExecuteUntilAsync(key, operation, timeout, cancellationToken)
+        var outcome = await Lifetimes.ExecuteAsync(key, operation, timeout, cancellationToken)
             .ConfigureAwait(Surroundings.AnyThread);
+        outcome = await Lifetimes.AddTimeLeftAsync(operation, outcome, cancellationToken);
         outcome = outcome is Outcome.Applied || Configuration.Map is null ? outcome : NameTeam(key, outcome);
         var duration = _time.GetElapsedTime(began);
         _telemetry.Operated(operation.Change, outcome, duration, activity);
@@ -253,7 +255,7 @@ public sealed class RegisterClient : IRegisterClient, IHasParts, IHasEnvironment
     internal ProposerStatistics? Statistics(RegisterKey key) =>
         _hosts.Find(key)?.Statistics;
 
-    private async Task<Outcome> ExecuteUntilAsync(
+    internal async Task<Outcome> ExecuteUntilAsync(
         RegisterKey key, Operation operation, TimeSpan? timeout, CancellationToken cancellationToken)
     {
         var (limit, bytes) = (timeout ?? _options.Timeout, CallMemory.BytesOf(operation));
@@ -300,6 +302,8 @@ public sealed class RegisterClient : IRegisterClient, IHasParts, IHasEnvironment
     internal RegisterClientOptions Options => _options;
 
     HostEnvironment IHasEnvironment.HostEnvironment => _options.HostEnvironment;
+
+    internal Lifetimes Lifetimes { get; }
 
     internal Lister Lister { get; }
 

@@ -81,6 +81,21 @@ public static class RegisterOperations
         public IRegisterClient WithToken(FencingToken token) =>
             new FencedRegisterClient(client, token ?? throw new ArgumentNullException(nameof(token)));
 
+        /// <summary>Returns a client whose writes carry an <see cref="Operation.TimeToLive"/>.</summary>
+        public IRegisterClient WithTimeToLive(TimeSpan timeToLive) => new ExpiringRegisterClient(client, timeToLive);
+
+        /// <summary>
+        /// Deletes the registers whose keys begin with a prefix, one by one. It is not atomic, and can be repeated.
+        /// Check <see cref="PrefixDeletion.IsComplete"/>: a register stays if its fence refuses the client.
+        /// </summary>
+        /// <param name="prefix">It must not be empty, and must cover no reserved keys, locks or sessions.</param>
+        /// <param name="dryRun">True to only count the registers. Fences and rights are then not checked.</param>
+        /// <param name="cancellationToken">Stops the deletion. What is deleted stays so.</param>
+        /// <exception cref="ArgumentException">The prefix is refused. Nothing is sent.</exception>
+        public Task<PrefixDeletion> DeleteByPrefixAsync(
+            string prefix, bool dryRun = false, CancellationToken cancellationToken = default) =>
+            PrefixDeletion.RunAsync(client, prefix, dryRun, deleted: null, cancellationToken);
+
         /// <summary>Applies any change under a new operation id.</summary>
         public Task<Outcome> ExecuteAsync(
             RegisterKey key, Change change, CancellationToken cancellationToken = default) =>

@@ -1,4 +1,5 @@
 using CasPaxos.Changes;
+using CasPaxos.Records;
 
 namespace CasPaxos;
 
@@ -41,6 +42,19 @@ public sealed record Operation(
     /// stays unknown (rule 12). Default false.
     /// </summary>
     public bool IsSoleWriter { get; init; }
+
+    /// <summary>
+    /// How long the register lives after this call, at most 10,000 days. A put, a create and a compare-and-swap replace
+    /// the register's deadline, and with null they remove it. An increment, an append and a custom change only give a
+    /// deadline to a register that has none. Other changes ignore it. Silos delete the register when it is due.
+    /// </summary>
+    public TimeSpan? TimeToLive { get; init; }
+
+    /// <summary>The <see cref="TimeToLive"/> with its stamp, which the proposer's host adds.</summary>
+    internal Lifetime? Lifetime { get; init; }
+
+    /// <summary>The host's last reading. A register that is due by it is deleted first (rule E8).</summary>
+    internal ClockReading? Clock { get; init; }
 
     /// <summary>True to leave a compressed state in the outcome as it is, for a caller that writes it back.</summary>
     internal bool KeepsPacked { get; init; }

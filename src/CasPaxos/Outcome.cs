@@ -35,6 +35,14 @@ public closed record Outcome
 
         /// <summary>The fence of the register; null if it has none (rule 26).</summary>
         public FencingToken? Fence { get; init; }
+
+        /// <summary>
+        /// About how long the register still lives; null if it does not expire, and after a possibly stale read.
+        /// </summary>
+        public TimeSpan? TimeToLive { get; init; }
+
+        /// <summary>The deadline as it is stored. Only the process of the proposer knows it.</summary>
+        internal Records.Lifetime? Lifetime { get; init; }
     }
 
     /// <summary>

@@ -28,6 +28,12 @@ internal static partial class DurationText
             : null;
     }
 
+    /// <summary>Reads the time to live of a register from the option or the parameter with a name.</summary>
+    /// <exception cref="ArgumentException">The text is no such time.</exception>
+    public static TimeSpan ReadTimeToLive(string name, string text) =>
+        Read(text) is { Ticks: > 0 } time && time <= Records.LifetimeRules.Longest ? time : throw new ArgumentException(
+            $"{name} is '{text}', but must be a time above 0 and at most 10,000 days, such as 10m.{FindDoubt(text)}");
+
     /// <summary>
     /// Finds the forms on which people and programs disagree. .NET takes 60 and 48:00:00 for days, and 00:30 for half
     /// an hour. Other programs take 6M for six months.

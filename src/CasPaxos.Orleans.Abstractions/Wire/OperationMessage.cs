@@ -72,6 +72,10 @@ internal sealed class OperationMessage
     [Id(11)]
     public bool IsSoleWriter { get; init; }
 
+    /// <summary>Needs <see cref="RequestVerb.ExecuteExpiring"/>.</summary>
+    [Id(12)]
+    public TimeSpan? TimeToLive { get; init; }
+
     public static OperationMessage From(Operation operation, TimeSpan timeout)
     {
         var (kind, bytes, expected, number, name) = operation.Change switch
@@ -102,6 +106,7 @@ internal sealed class OperationMessage
             Name = name,
             Token = operation.Token?.ToString(),
             IsSoleWriter = operation.IsSoleWriter,
+            TimeToLive = Records.LifetimeRules.Takes(operation.Change) ? operation.TimeToLive : null,
         };
     }
 
@@ -116,6 +121,7 @@ internal sealed class OperationMessage
     {
         Token = Token is null ? null : FencingToken.Parse(Token),
         IsSoleWriter = IsSoleWriter,
+        TimeToLive = TimeToLive,
     };
 
     private Change ToChange() => Kind switch

@@ -69,6 +69,10 @@ internal sealed record OutcomeMessage
     [Id(13)]
     public string? Fence { get; init; }
 
+    /// <summary>Applied: the time that the register has left; null if it does not expire.</summary>
+    [Id(14)]
+    public TimeSpan? TimeToLive { get; init; }
+
     public static OutcomeMessage From(Outcome outcome, Position? position) => outcome switch
     {
         Outcome.Applied applied => new()
@@ -81,6 +85,7 @@ internal sealed record OutcomeMessage
             Final = applied.Final,
             Created = applied.Created,
             Fence = applied.Fence?.ToString(),
+            TimeToLive = applied.TimeToLive,
             Position = ETagMessage.From(position),
         },
         Outcome.Refused refused => new()
@@ -123,6 +128,7 @@ internal sealed record OutcomeMessage
         {
             Position = Position?.ToPosition(),
             Fence = Fence is null ? null : FencingToken.Parse(Fence),
+            TimeToLive = TimeToLive,
         },
         OutcomeKind.Refused => new Outcome.Refused(Refusal, Current(), Recovered, Final),
         OutcomeKind.Unknown => new Outcome.Unknown(new OperationId(Id), ETag.ToPosition(), Reason ?? ""),

@@ -14,6 +14,9 @@ internal enum RequestVerb : byte
 
     /// <summary>Apply an operation with a token.</summary>
     ExecuteFenced,
+
+    /// <summary>Apply an operation with a time to live. A silo that would ignore that refuses this verb.</summary>
+    ExecuteExpiring,
 }
 
 /// <summary>One request in a batch that a client sends to a silo.</summary>

@@ -3,7 +3,7 @@ using CasPaxos.Registers;
 
 namespace CasPaxos.Orleans.Admin;
 
-/// <summary>Reads, pauses and resumes the expiry of some grain storages.</summary>
+/// <summary>Reads, pauses and resumes the expiry of some grain storages, and that of registers.</summary>
 /// <param name="registers">The cluster.</param>
 /// <param name="service">Null for all services.</param>
 /// <param name="storage">Null for all storages.</param>
@@ -11,28 +11,38 @@ internal sealed class ExpiryControl(RegisterClient registers, string? service, s
 {
     public const string None = "No silo has run with ExpireAfter or ExpiryRules for such a storage.";
 
-    public static string NameOf(ExpirySettings settings) =>
-        ShellText.Escape($"Service '{settings.Service}', grain storage '{settings.Storage}'");
+    public static string NameOf(ExpirySettings settings) => settings.IsOfRegisters
+        ? "Registers with a time to live"
+        : ShellText.Escape($"Service '{settings.Service}', grain storage '{settings.Storage}'");
 
-    public async Task<List<ExpiryRecord>> ReadAsync(CancellationToken stop) =>
-        Select(await ExpiryRecords.ReadAsync(registers, stop));
+    public Task<List<ExpiryRecord>> ReadAsync(CancellationToken stop) => ChangeAsync(change: null, stop);
 
     /// <returns>The records as they were before.</returns>
-    public async Task<List<ExpiryRecord>> SetPauseAsync(ExpiryPause pause, CancellationToken stop)
+    public Task<List<ExpiryRecord>> SetPauseAsync(ExpiryPause pause, CancellationToken stop) =>
+        ChangeAsync(one => one with { Pause = pause, Jumped = [] }, stop);
+
+    private async Task<List<ExpiryRecord>> ChangeAsync(Func<ExpiryRecord, ExpiryRecord>? change, CancellationToken stop)
     {
-        var found = new List<ExpiryRecord>();
-        await ExpiryRecords.In(registers).UpdateAsync(
-            all => (found = Select(all)) is []
-                ? null
-                : found.Aggregate(all!, (changed, one) => changed.With(one with { Pause = pause, Jumped = [] })),
-            stop);
-        return found;
+        var before = new List<ExpiryRecord>();
+        UpdateExpiry[] places = [ExpiryRecords.In(registers).UpdateAsync, ExpiryRecords.OfRegisters(registers)];
+        foreach (var update in places)
+        {
+            var found = new List<ExpiryRecord>();
+            await update(
+                all => (found = Select(all)) is [] || change is null
+                    ? null
+                    : found.Aggregate(all!, (changed, one) => changed.With(change(one))),
+                stop);
+            before.AddRange(found);
+        }
+
+        return before;
     }
 
     private List<ExpiryRecord> Select(ExpiryRecords? all) =>
     [
         .. (all ?? ExpiryRecords.None).Storages
-            .Where(one => (service ?? one.Settings.Service) == one.Settings.Service
+            .Where(one => (one.Settings.IsOfRegisters || (service ?? one.Settings.Service) == one.Settings.Service)
                 && (storage ?? one.Settings.Storage) == one.Settings.Storage)
             .OrderBy(static one => NameOf(one.Settings), StringComparer.Ordinal),
     ];

@@ -28,6 +28,7 @@ internal sealed class ExpiryForecast(
     public async Task<List<StorageForecast>> RunAsync(string? serviceId, CancellationToken stop)
     {
         var records = await new ExpiryControl(registers, serviceId, request.Storage).ReadAsync(stop);
+        records.RemoveAll(static one => one.Settings.IsOfRegisters);
         if (records is [] && request.ExpireAfter is null)
         {
             throw new AdminException(

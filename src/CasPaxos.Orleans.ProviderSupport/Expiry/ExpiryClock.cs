@@ -72,8 +72,9 @@ internal static class ExpiryClock
         { Pause: ExpiryPause.ClocksJumped } =>
             $"The clocks of all silos have jumped by more than an hour. When they are right, {Resume}.",
         { Settings.IsMoving: true } => "States are moving in from another storage. It goes on in MovePhase None.",
-        _ when !record.Settings.IsSameAs(own) || live.Except(record.Agreed).Any() =>
-            "Some silos have other settings of expiry, or none. Give all silos of the cluster the same ones.",
+        _ when !record.Settings.IsSameAs(own) || live.Except(record.Agreed).Any() => own.IsOfRegisters
+            ? "Some silos are starting, or run release 0.8. It goes on when all have been upgraded."
+            : "Some silos have other settings of expiry, or none. Give all silos of the cluster the same ones.",
         { MissingTypes: [var type, ..] } =>
             $"A rule keeps the states of '{type}' longer than others, but no silo has that grain type. Correct the " +
             "name in ExpiryRules, or start a silo with the grain.",

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
 
@@ -78,6 +79,19 @@ internal sealed record ExpiryRecords(IReadOnlyList<ExpiryRecord> Storages)
 
     public static async Task<ExpiryRecords> ReadAsync(RegisterClient registers, CancellationToken cancellationToken) =>
         (await In(registers).ReadAsync(cancellationToken)).Value ?? None;
+
+    /// <summary>The record of <see cref="ExpirySettings.OfRegisters"/> is stored where their writers read it.</summary>
+    public static UpdateExpiry OfRegisters(RegisterClient registers) => (change, stop) =>
+        registers.Lifetimes.UpdateAsync(
+            found => change(found.Silos is { } json ? Documents.Read<ExpiryRecords>(Documents.Write(json)) : null)
+                is { Storages: [var record] } next
+                ? found with
+                {
+                    Clock = found.Clock with { Now = record.Now },
+                    Silos = Documents.Read<JsonElement>(Documents.Write(next)),
+                }
+                : found,
+            stop);
 
     public ExpiryRecord? Find(ExpirySettings storage) =>
         Storages.FirstOrDefault(one => one.Settings.IsOfSameStorage(storage));

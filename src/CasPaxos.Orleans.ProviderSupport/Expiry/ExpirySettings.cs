@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json.Serialization;
 using CasPaxos.Orleans.Storage;
+using CasPaxos.Records;
 
 namespace CasPaxos.Orleans.Expiry;
 
@@ -30,6 +31,13 @@ internal sealed record AgeRule(string? Type, string? State, TimeSpan Age)
 internal sealed record ExpirySettings(
     string Service, string Storage, string KeyPrefix, bool IsMoving, IReadOnlyList<AgeRule> Rules)
 {
+    /// <summary>Those of the registers with a time to live. The age only sets the step, and the scan's pace.</summary>
+    public static ExpirySettings OfRegisters { get; } = new(
+        "", "registers", "", IsMoving: false, [new(null, null, TimeSpan.FromMilliseconds(50 * LifetimeRules.Step))]);
+
+    [JsonIgnore]
+    public bool IsOfRegisters => Service is "" && KeyPrefix is "";
+
     /// <summary>Names the storage in marks.</summary>
     [JsonIgnore]
     public uint Id { get; } = StableHash.ComputeHash(Storage);

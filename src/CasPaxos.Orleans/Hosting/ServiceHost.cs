@@ -30,6 +30,7 @@ internal static class ServiceHost
             static provider => provider.GetRequiredService<RegisterHost>());
         RollCallJob.AddTo(services);
         services.AddSingleton<SiloRegisters>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, RegisterExpiry>();
         services.TryAddSingleton<IRegisterClient>(static provider => provider.GetRequiredService<SiloRegisters>());
     }
 

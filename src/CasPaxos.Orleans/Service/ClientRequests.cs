@@ -82,8 +82,8 @@ internal sealed class ClientRequests(
         {
             RequestVerb.Locate => registers.LocateAsync(key, cancellation),
             RequestVerb.ReadPossiblyStale => registers.ReadSeenAsync(key, cancellation),
-            RequestVerb.Execute or RequestVerb.ExecuteFenced when operation is not null =>
-                isRead
+            RequestVerb.Execute or RequestVerb.ExecuteFenced or RequestVerb.ExecuteExpiring
+                when operation is not null => isRead
                 ? registers.ExecuteAsync(key, operation, cancellation)
                 : AuditIfNamedAsync(caller, key, operation, registers.ExecuteAsync(key, operation, cancellation)),
             _ => throw new ArgumentException($"The request {request.Verb} is unknown or incomplete."),

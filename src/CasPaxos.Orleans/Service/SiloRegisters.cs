@@ -1,6 +1,7 @@
 using CasPaxos.Coordination;
 using CasPaxos.Coordination.Watches;
 using CasPaxos.Orleans.Acceptors;
+using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Coordinating;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Health;
@@ -81,6 +82,16 @@ internal sealed class SiloRegisters(
 
     protected override IAcceptor Reach(Configuration configuration, int slot, int stripe, OpenedSlot store) =>
         FindAcceptor(configuration, slot, stripe);
+
+    /// <summary>A time to live needs the scan, and must not delete a state under a storage's own prefix.</summary>
+    protected override void Created(RegisterClient client)
+    {
+        var states = new Lazy<string[]>(() => [.. Host.Services.GetServices<ReservedPrefix>().Select(one => one.Text)]);
+        client.Lifetimes.FindRefusal = key =>
+            Array.Find(states.Value, one => key.Text.StartsWith(one, StringComparison.Ordinal)) is { } prefix
+                ? ManagedKeys.Explain(prefix)
+                : Needs.Obstacle;
+    }
 
     /// <summary>Only the lifecycle opens the slots, because some may be in grain storages that start later.</summary>
     protected override Task<string?> TryOpenAsync(TimeSpan patience, CancellationToken cancellationToken) =>

@@ -145,7 +145,7 @@ internal sealed class Cut : IAsyncDisposable
                 var record = RecordCodec.Decode(row.Value);
                 if (!record.View.ETag.IsAbsent || record.Fence is not null)
                 {
-                    listed.Add(new(row.Key, record.View.ETag) { Value = record.Payload, Fence = record.Fence });
+                    listed.Add(ListedRegister.Of(row.Key, record));
                 }
             }
             catch (RecordFormatException failure)

@@ -147,7 +147,20 @@ internal sealed class Proposal
         }
         else
         {
+            ExpireIfDue(pending.Operation.Clock);
             Apply(pending, catalog);
+        }
+    }
+
+    /// <summary>The record that is replaced decides, so no later write can be deleted (rule E8).</summary>
+    private void ExpireIfDue(ClockReading? clock)
+    {
+        if (LifetimeRules.IsDue(_current.Lifetime, clock))
+        {
+            NeedsAccept = true;
+            _hasOtherWriters = true;
+            _current = Next(new ChangeResult.Delete(), _current.Fence, lifetime: null);
+            _applied.Add((new OperationId(CreationIds.Of(_ballot, _applied.Count)), _current.ETag, Created: false));
         }
     }
 
@@ -159,6 +172,7 @@ internal sealed class Proposal
         {
             Position = _current.Position,
             Fence = _current.Fence,
+            Lifetime = _current.Lifetime,
         };
 
     private void AnswerFinalized(PendingOperation pending, FinalizedOperation finalized) => Answer(
@@ -204,7 +218,10 @@ internal sealed class Proposal
         {
             NeedsAccept = true;
             var created = _current.IsTombstone && result is ChangeResult.Write;
-            _current = Next(result, fence: operation.Change is Change.Unfence ? null : operation.Token);
+            var lifetime = result is ChangeResult.Write
+                ? LifetimeRules.After(operation.Change, _current.Lifetime, operation.Lifetime)
+                : null;
+            _current = Next(result, fence: operation.Change is Change.Unfence ? null : operation.Token, lifetime);
             _hasOtherWriters |= !operation.IsSoleWriter;
             _applied.Add((operation.Id, _current.ETag, created));
             _outcomes.Add(new ProposedOutcome(pending, Applied(_current.ETag, created: created), Base));
@@ -261,6 +278,11 @@ internal sealed class Proposal
             return false; // Older finalized operations do not count, because they can be dropped.
         }
 
+        if (LifetimeEntry.Read(operation.Id) is not null)
+        {
+            return false; // A caller that the fence refuses could otherwise make the register expire.
+        }
+
         RefusalReason? stored = reason is { } any && !Enum.IsDefined(any) ? RefusalReason.Custom : reason;
         _finalized.Add(new FinalizedOperation(operation.Id, _current.Version, stored));
         return true;
@@ -284,9 +306,9 @@ internal sealed class Proposal
         }
     }
 
-    private RegisterRecord Next(ChangeResult result, FencingToken? fence)
+    private RegisterRecord Next(ChangeResult result, FencingToken? fence, Lifetime? lifetime)
     {
-        var next = _current with { Version = checked(_current.Version + 1), Fence = fence };
+        var next = _current with { Version = checked(_current.Version + 1), Fence = fence, Lifetime = lifetime };
         return result switch
         {
             ChangeResult.Delete => next with { IsTombstone = true, Payload = default },

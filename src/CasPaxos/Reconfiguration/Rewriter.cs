@@ -172,6 +172,7 @@ internal sealed class Rewriter : RegisterTask
                 record = record with
                 {
                     CreationId = CreationIds.Of(Ballot, 0), IsTombstone = false, Payload = found.Payload,
+                    Lifetime = found.Lifetime is { } old ? old with { Clock = 0 } : null, // A renewal may be lost.
                 };
             }
 

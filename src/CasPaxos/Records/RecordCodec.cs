@@ -14,7 +14,7 @@ namespace CasPaxos.Records;
 /// otherwise the reason plus 1);
 /// if it has a reach: the reach, the number of fingerprints, and the fingerprints (2 bytes each, big-endian);
 /// if it has a fence: its number, the length of its name, and the name in UTF-8;
-/// the payload, up to the end.
+/// the payload, up to the end. A <see cref="LifetimeEntry"/> is stored among the finalized operations.
 /// </summary>
 internal static class RecordCodec
 {
@@ -46,7 +46,8 @@ internal static class RecordCodec
         ArgumentNullException.ThrowIfNull(record);
         var recent = record.Recent;
         var head = RecordHead.BytesMax + (VarintBytesMax * (recent.Rounds.Length + 2)) + (IdBytes * recent.Ids.Length);
-        var finalized = recent.Finalized.IsEmpty ? 0 : VarintBytesMax + (recent.Finalized.Length * FinalizedBytesMax);
+        var entries = LifetimeEntry.AddTo(record);
+        var finalized = entries.IsEmpty ? 0 : VarintBytesMax + (entries.Length * FinalizedBytesMax);
         var reach = recent.Reach == 0 ? 0 : (2 * VarintBytesMax) + (FingerprintBytes * recent.Fingerprints.Length);
         var fence = record.Fence is null ? 0 : (2 * VarintBytesMax) + (3 * record.Fence.LockName.Length);
         var buffer = new byte[head + finalized + reach + fence + record.Payload.Length];
@@ -71,7 +72,7 @@ internal static class RecordCodec
 
         if (finalized > 0)
         {
-            Write(ref writer, recent.Finalized);
+            Write(ref writer, entries);
         }
 
         if (reach > 0)
@@ -145,12 +146,13 @@ internal static class RecordCodec
         {
             Fingerprints = fingerprints,
             Reach = reach,
-            Finalized = finalized,
+            Finalized = finalized.RemoveAll(static one => LifetimeEntry.Read(one.Id) is not null),
         };
         return new RegisterRecord(
             head.Version, head.CreationId, creationVersion, head.IsTombstone, bytes[^reader.Left..], recent)
         {
             Fence = fence,
+            Lifetime = LifetimeEntry.Find(finalized, head),
         };
     }
 

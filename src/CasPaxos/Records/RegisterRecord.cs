@@ -45,6 +45,9 @@ internal sealed record RegisterRecord(
     /// </summary>
     public FencingToken? Fence { get; init; }
 
+    /// <summary>When the register expires; null if it does not, and in a tombstone (rule E7).</summary>
+    public Lifetime? Lifetime { get; init; }
+
     /// <summary>True for a tombstone without a fence. Erasing a fence would let former holders write again.</summary>
     public bool IsErasable => IsTombstone && Fence is null;
 

@@ -32,6 +32,38 @@ public sealed class DirectOperationTests(PostgresFixture postgres)
     }
 
     [Fact]
+    public async Task A_time_to_live_is_stored_and_shown_and_an_unclear_one_is_refused()
+    {
+        Skip.For(PostgresBinaries.SkipReason);
+
+        await postgres.RunAsync("incr", "direct/rate", "--ttl", "1h");
+        var got = await postgres.RunAsync("get", "direct/rate", "--json");
+        var unclear = await postgres.RunAsync("put", "direct/rate", "1", "--ttl", "60");
+
+        Assert.InRange(got.Json.GetProperty("ttlSeconds").GetInt32(), 3000, 3600);
+        Assert.Contains("60s or 60d", unclear.Errors, StringComparison.Ordinal);
+        Assert.Equal(1, unclear.ExitCode);
+    }
+
+    [Fact]
+    public async Task A_delete_by_prefix_prints_its_keys_and_ends_with_9_if_it_leaves_one()
+    {
+        Skip.For(PostgresBinaries.SkipReason);
+        await postgres.RunAsync("put", "direct/many/a", "1");
+        await postgres.RunAsync("put", "direct/many/b", "1", "--fence", "1@lock");
+
+        var dry = await postgres.RunAsync("delete", "--prefix", "direct/many/", "--dry-run");
+        var real = await postgres.RunAsync("delete", "--prefix", "direct/many/");
+        var empty = await postgres.RunAsync("delete", "--prefix", "");
+        var single = await postgres.RunAsync("delete", "direct/many/b", "--dry-run");
+
+        Assert.Equal((0, 9, 1, 1), (dry.ExitCode, real.ExitCode, empty.ExitCode, single.ExitCode));
+        Assert.Equal(("direct/many/a\ndirect/many/b\n", "direct/many/a\n"), (dry.Text, real.Text));
+        Assert.Contains("'direct/many/b': The register is fenced", real.Errors, StringComparison.Ordinal);
+        Assert.Contains("every register", empty.Errors, StringComparison.Ordinal);
+    }
+
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task Bytes_pass_unchanged_through_standard_input_files_and_json()
     {

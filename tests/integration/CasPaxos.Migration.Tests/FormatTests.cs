@@ -57,6 +57,18 @@ public sealed class FormatTests
     }
 
     [Fact]
+    public void A_record_with_a_lifetime_keeps_the_format_and_the_value_of_one_without()
+    {
+        var stored = File.ReadAllBytes(Sample.PathOf("lifetime-format-1", "record"));
+
+        var record = RecordCodec.Decode(stored);
+
+        Assert.Equal(new Lifetime(Clock: 7, Stamp: 1000, Seconds: 600), record.Lifetime);
+        Assert.Equal(("ada", 0), (Encoding.UTF8.GetString(record.Payload.Span), record.Recent.Finalized.Length));
+        Assert.Equal(stored, RecordCodec.Encode(record).Bytes.ToArray());
+    }
+
+    [Fact]
     public void A_configuration_with_a_map_is_read_in_the_middle_of_its_hand_over()
     {
         var stored = File.ReadAllBytes(Sample.PathOf("configuration-format-2", "record.json"));

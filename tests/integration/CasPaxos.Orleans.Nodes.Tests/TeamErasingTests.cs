@@ -70,7 +70,7 @@ public sealed class TeamErasingTests
             .Any(job => job.Name.StartsWith("expiry sweep", StringComparison.Ordinal) && job.LastSuccess > written)));
     }
 
-    private static async Task<Configuration> MakeTwoTeamsAsync(TestCluster cluster, TestSilo first)
+    internal static async Task<Configuration> MakeTwoTeamsAsync(TestCluster cluster, TestSilo first)
     {
         _ = first.StartAsync(); // This init reaches all nodes over the network.
         var peers = new PeerOptions { Security = new() { Secrets = static () => [TestNodes.ClusterSecret] } };

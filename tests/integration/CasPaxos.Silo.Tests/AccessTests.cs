@@ -53,9 +53,12 @@ public sealed class AccessTests(SiloFixture silo)
         using var put = await SendAsync(HttpMethod.Put, path, token, [1]);
         using var append = await SendAsync(HttpMethod.Post, $"{path}/append", token, [1]);
         using var delete = await SendAsync(HttpMethod.Delete, path, token);
+        var many = path.Replace("registers/", "registers?prefix=", StringComparison.Ordinal);
+        using var dryRun = await SendAsync(HttpMethod.Delete, $"{many}&dryRun=true", token);
+        using var deleteMany = await SendAsync(HttpMethod.Delete, many, token);
 
-        Assert.All([get, sealedGet, stale, list], answer => Assert.Equal(reads, !IsForbidden(answer)));
-        Assert.All([put, append, delete], answer => Assert.Equal(writes, !IsForbidden(answer)));
+        Assert.All([get, sealedGet, stale, list, dryRun], answer => Assert.Equal(reads, !IsForbidden(answer)));
+        Assert.All([put, append, delete, deleteMany], answer => Assert.Equal(writes, !IsForbidden(answer)));
         Assert.True(IsForbidden(listAll));
     }
 

@@ -43,6 +43,11 @@ public sealed class ApiDocumentTests(SiloFixture silo)
         "POST /registers/KEY/ids/fence 422 REPEATED",
         "PUT /registers/KEY 409",
         "DELETE /registers/KEY 409",
+        "PUT /registers/KEY/t?ttl=1h 201", "GET /registers/KEY/t 200", "HEAD /registers/KEY/t 200",
+        "DELETE /registers?prefix=KEY/&dryRun=true 200", "GET /registers/KEY/t 200",
+        "POST /registers/KEY/t/fence 204 Fencing-Token: 2@a", "DELETE /registers?prefix=KEY/ 409",
+        "GET /registers/KEY/a 404", "DELETE /registers?prefix=KEY/ 200 Fencing-Token: 2@a", "GET /registers/KEY/t 404",
+        "DELETE /registers 400",
         "GET /health/live 200", "HEAD /health/live 200", "GET /health/ready 200", "HEAD /health/ready 200",
         "GET /openapi.json 200", "HEAD /openapi.json 200",
     ];

@@ -77,17 +77,21 @@ internal sealed partial class ExpiryHosting(IServiceProvider services, string na
             _expiry = parts.Expiry;
             _expiry.WarnOfExempt();
             parts.Registers.Find<HostedRegisters>()?.Needs.Add("expiry");
-            var watch = new ExpiryWatch(_expiry, TimeProvider.System, logger)
+            var watch = new ExpiryWatch(_expiry.Keeper, _expiry.Sweep, TimeProvider.System, logger)
             {
+                States = _expiry,
                 Health = services.GetService<HealthSources>(),
             };
-            var caretaker = parts.Registers.Find<HostedRegisters>()?.Caretaker;
             watch.AddJobs(
-                job => JobRunner.Of(services).Add(lifecycle, job),
-                JobPlace.Caretaker(() => _expiry.Keeper.Silo.FindShare(parts.Registers) is { } share
-                    ? share.Own.Count > 0
-                    : IsSweeper(_expiry.Keeper.Silo, caretaker)));
+                job => JobRunner.Of(services).Add(lifecycle, job), PlaceSweep(_expiry.Keeper.Silo, parts.Registers));
         }
+    }
+
+    public static JobPlace PlaceSweep(IExpirySilo silo, IRegisterClient registers)
+    {
+        var caretaker = registers.Find<HostedRegisters>()?.Caretaker;
+        return JobPlace.Caretaker(
+            () => silo.FindShare(registers) is { } share ? share.Own.Count > 0 : IsSweeper(silo, caretaker));
     }
 
     /// <summary>Stateless workers never migrate.</summary>

@@ -44,8 +44,10 @@ internal sealed class ExpiryKeeper(
     /// <summary>Enters this silo in the record, and advances the clock if it may.</summary>
     public async Task LookAsync(CancellationToken cancellationToken)
     {
-        LacksTeam = !await AllTeamsAnswerAsync(cancellationToken);
-        var isUnusable = AwaitsClass() || LacksTeam;
+        // Use renews only states. So only their clock depends on shards, classes, and on Orleans' time of day.
+        var isOfStates = !settings.IsOfRegisters;
+        LacksTeam = isOfStates && !await AllTeamsAnswerAsync(cancellationToken);
+        var isUnusable = isOfStates && (AwaitsClass() || LacksTeam);
         await ChangeAsync(
             record =>
             {
@@ -55,7 +57,7 @@ internal sealed class ExpiryKeeper(
                 // Nobody can use or renew the states of a silent team or an absent class, so they must not age.
                 _count = isUnusable ? record.Now : ExpiryClock.Count(_count, byTimer, byDay, record.Now, settings.Step);
                 _counted = now;
-                _hasJumped |= Math.Abs(byDay - byTimer) > ExpiryClock.Jump;
+                _hasJumped |= isOfStates && Math.Abs(byDay - byTimer) > ExpiryClock.Jump;
                 var look = new ClockLook(silo.Self, silo.ListLive(), settings, _count, _hasJumped, now.Day)
                 {
                     MissingTypes = [.. settings.ListProtectedTypes().Where(type => !silo.HasType(type))],

@@ -2,16 +2,26 @@ using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Expiry;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Background;
-using CasPaxos.Roots;
 
 namespace CasPaxos.Orleans.Storage.Expiring;
+
+/// <summary>A change that a sweep makes.</summary>
+internal sealed record Chore(RegisterKey Key, Fate Fate, Func<Task<Outcome>> RunAsync);
+
+/// <summary>What a sweep looks for: grain states, or registers with a time to live.</summary>
+internal interface IChores
+{
+    List<SweepScope> ListScopes();
+
+    /// <summary>Returns null if a register needs no change now. If it expires later, the pass keeps it.</summary>
+    ValueTask<Chore?> FindAsync(ExpiryPass pass, ListedRegister register, ExpiryRecord record, CancellationToken stop);
+}
 
 /// <summary>
 /// Reads the states of a storage, and deletes those that are due (rules E3 and E5). One silo does it for each team, but
 /// several at a time are harmless. Times are milliseconds.
 /// </summary>
-internal sealed class ExpirySweep(
-    ExpiryKeeper keeper, IRegisterClient registers, MarkChanges changes, ExemptStates exempt)
+internal sealed class ExpirySweep(ExpiryKeeper keeper, IRegisterClient registers, IChores chores)
 {
     private const long IntervalMax = 30 * 60_000;
     private const long TurnMin = 60_000;
@@ -76,7 +86,7 @@ internal sealed class ExpirySweep(
     private List<ExpiryPass> ListDue(ExpiryRecord record, SweepShare share) =>
     [
         .. from team in share.Own
-           from scope in keeper.Settings.ListScopes()
+           from scope in chores.ListScopes()
            let before = FindEntry(record, scope, team)
                ?? new(scope.Prefix, Next: 0, Expiring: 0, Failed: 0) { Team = team }
            where before.Next <= record.Now
@@ -91,7 +101,7 @@ internal sealed class ExpirySweep(
             return new ExpiryPass(scope, before, Budget) { Candidates = known }.ChooseDue(now);
         }
 
-        var bytes = MemoryBudget.OfProcess.CandidateBytes / (share.Own.Count * keeper.Settings.ListScopes().Count);
+        var bytes = MemoryBudget.OfProcess.CandidateBytes / (share.Own.Count * chores.ListScopes().Count);
         return new(scope, before, Budget) { Candidates = new(horizon: now + scope.ShortestAge, bytes) };
     }
 
@@ -109,11 +119,13 @@ internal sealed class ExpirySweep(
 
     private ExpiryRecord Enter(ExpiryRecord record, List<ExpiryPass> passes, SweepShare share)
     {
+        var scopes = chores.ListScopes();
         var swept = passes
             .Select(pass =>
                 pass.Before with { Next = FindNext(pass, record.Now), Expiring = pass.Expiring, Failed = pass.Failed })
             .UnionBy(
-                ListSwept(record).Where(one => share.All.Any(team => team?.Number == one.Team?.Number)),
+                ListSwept(record).Where(one => share.All.Any(team => team?.Number == one.Team?.Number)
+                    && scopes.Exists(scope => scope.Prefix == one.Prefix)),
                 static one => (one.Prefix, one.Team?.Number))
             .ToList();
         return record with
@@ -157,61 +169,24 @@ internal sealed class ExpirySweep(
 
     private async Task SweepAsync(ExpiryPass pass, RegisterPage page, ExpiryRecord record, CancellationToken stop)
     {
-        var work = new List<(ScannedState State, Fate Fate)>();
+        var work = new List<Chore>();
         page.Unreadable.Select(static one => one.Key).Where(pass.Scope.Has).ToList().ForEach(pass.CountUnreadable);
         foreach (var register in page.Registers.Where(one => pass.Scope.Has(one.Key)))
         {
-            if (await ReadAsync(pass, register, stop) is not { } state || FindFate(state, record) is not { } fate)
+            if (await chores.FindAsync(pass, register, record, stop) is { } chore)
             {
-                continue;
-            }
-
-            if (fate.IsDueAt(record.Now) || (fate.NextMark is not null && changes.HasRoom(state.Stored)))
-            {
-                work.Add((state, fate));
-            }
-            else if (fate.NextMark is null)
-            {
-                pass.Keep(register.Key, fate.Due);
+                work.Add(chore);
             }
         }
 
         foreach (var some in work.Chunk(pass.Changing.LimitChanges(ExpiryPass.PageRows)))
         {
-            var changing = some.Select(one => one.Fate.NextMark is { } mark
-                ? changes.RemarkAsync(one.State.Register, one.State.Stored, mark, stop)
-                : changes.DeleteAsync(one.State.Register, one.State.Stored, stop));
+            var changing = some.Select(static one => one.RunAsync());
             var outcomes = await pass.Changing.RunAsync(() => Task.WhenAll(changing), stop);
-            foreach (var (outcome, (state, fate)) in outcomes.Zip(some))
+            foreach (var (outcome, chore) in outcomes.Zip(some))
             {
-                pass.Count(state.Register.Key, outcome, fate);
+                pass.Count(chore.Key, outcome, chore.Fate);
             }
-        }
-    }
-
-    /// <summary>Only a silo with the grain's class knows which of its states are exempt (rule E1).</summary>
-    private Fate? FindFate(ScannedState state, ExpiryRecord record)
-    {
-        var isMarked = state.Stored.Mark.IsSet;
-        if (exempt.FindReason(state.Type, state.State) is not null)
-        {
-            // A silo without the class would delete it by that mark.
-            return isMarked ? new Fate(Due: 0, NextMark: default(ExpiryMark)) : null;
-        }
-
-        return isMarked || exempt.Knows(state.Type) ? state.FindFate(record) : null;
-    }
-
-    private async ValueTask<ScannedState?> ReadAsync(ExpiryPass pass, ListedRegister register, CancellationToken stop)
-    {
-        try
-        {
-            return await ScannedState.ReadAsync(registers, register, stop);
-        }
-        catch (InvalidDataException)
-        {
-            pass.CountUnreadable(register.Key);
-            return null;
         }
     }
 }

@@ -6,7 +6,8 @@ using Microsoft.Extensions.Logging;
 namespace CasPaxos.Orleans.Storage.Expiring;
 
 /// <summary>The background work of expiry on one silo: the clock, the renewals and the sweep.</summary>
-internal sealed partial class ExpiryWatch(StateExpiry expiry, TimeProvider time, ILogger logger) : IHealthSource
+internal sealed partial class ExpiryWatch(ExpiryKeeper keeper, ExpirySweep sweep, TimeProvider time, ILogger logger)
+    : IHealthSource
 {
     /// <summary>Each start of a silo stops the clock for a moment.</summary>
     private static readonly TimeSpan Tolerance = TimeSpan.FromMinutes(10);
@@ -15,14 +16,17 @@ internal sealed partial class ExpiryWatch(StateExpiry expiry, TimeProvider time,
     private volatile string? _rest;
     private JobLoop? _sweep;
 
+    /// <summary>Renews the states of active grains; null for registers, which no use renews.</summary>
+    public StateExpiry? States { get; init; }
+
     /// <summary>Has this watch only while it has something to say. Null if the silo has no health check.</summary>
     public HealthSources? Health { get; init; }
 
     public string Name => $"expiry of {Storage}";
 
-    private string Storage => expiry.Keeper.Settings.Storage;
+    private string Storage => keeper.Settings.Storage;
 
-    private string? Warning => _rest is { } rest ? $"No state expires now. {rest}"
+    private string? Warning => _rest is { } rest ? $"No {(States is null ? "register" : "state")} expires now. {rest}"
         : _sweep?.IsFailing == true ? "The background scan for expired states keeps failing. Log event 4022 says why."
         : null;
 
@@ -30,18 +34,18 @@ internal sealed partial class ExpiryWatch(StateExpiry expiry, TimeProvider time,
     public Task<RegisterHealth> AskAsync(CancellationToken cancellationToken) =>
         Task.FromResult(new RegisterHealth(HasQuorum: true, []) { Expiry = Warning });
 
-    /// <summary>Adds three jobs, so that neither a long sweep nor many renewals hold up the others.</summary>
+    /// <summary>Adds separate jobs, so that neither a long sweep nor many renewals hold up the others.</summary>
     /// <param name="add">Gives a job to the runner.</param>
     /// <param name="sweeper">The silo that sweeps.</param>
     public List<JobLoop> AddJobs(Func<BackgroundJob, JobLoop> add, JobPlace sweeper) =>
     [
         add(JobOf("clock", "read its clock", LookAsync)),
-        add(JobOf("renewals", "renew the states of active grains", RenewAsync)),
-        _sweep = add(JobOf("sweep", "sweep", SweepAsync) with { Place = sweeper, StandBy = expiry.Sweep.Forget }),
+        .. States is null ? [] : new[] { add(JobOf("renewals", "renew the states of active grains", RenewAsync)) },
+        _sweep = add(JobOf("sweep", "sweep", SweepAsync) with { Place = sweeper, StandBy = sweep.Forget }),
     ];
 
     private BackgroundJob JobOf(string name, string work, Func<CancellationToken, Task> runAsync) =>
-        new($"expiry {name} ({Storage})", TimeSpan.FromMilliseconds(expiry.Keeper.Settings.Step), runAsync)
+        new($"expiry {name} ({Storage})", TimeSpan.FromMilliseconds(keeper.Settings.Step), runAsync)
         {
             StartsAtOnce = true,
             LogFailure = failure => LogFailed(failure, Storage, work, failure.Message),
@@ -50,10 +54,10 @@ internal sealed partial class ExpiryWatch(StateExpiry expiry, TimeProvider time,
 
     private async Task LookAsync(CancellationToken stop)
     {
-        await expiry.Keeper.LookAsync(stop);
-        var record = expiry.Keeper.Last!;
-        var rest = expiry.Keeper.FindRest(record)
-            ?? (expiry.Keeper.LacksTeam ? "The states cannot be listed. A shard may have no quorum." : null);
+        await keeper.LookAsync(stop);
+        var record = keeper.Last!;
+        var rest = keeper.FindRest(record)
+            ?? (keeper.LacksTeam ? "The states cannot be listed. A shard may have no quorum." : null);
         _restsSince = rest is null ? null : _restsSince ?? time.GetTimestamp();
 
         // A move is planned, and has a status of its own.
@@ -81,7 +85,7 @@ internal sealed partial class ExpiryWatch(StateExpiry expiry, TimeProvider time,
 
     private async Task SweepAsync(CancellationToken stop)
     {
-        if (await expiry.Sweep.RunAsync(stop) is { } counts && counts.Deleted + counts.Failed > 0)
+        if (await sweep.RunAsync(stop) is { } counts && counts.Deleted + counts.Failed > 0)
         {
             LogSwept(Storage, counts.Deleted, counts.Expiring, counts.Failed);
         }
@@ -89,7 +93,7 @@ internal sealed partial class ExpiryWatch(StateExpiry expiry, TimeProvider time,
 
     private async Task RenewAsync(CancellationToken stop)
     {
-        if (await expiry.RenewHeldAsync(stop) is { } problem)
+        if (await States!.RenewHeldAsync(stop) is { } problem)
         {
             throw new GrainStateUnavailableException(problem);
         }

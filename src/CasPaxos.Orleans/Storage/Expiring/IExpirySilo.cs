@@ -34,12 +34,15 @@ internal interface IExpirySilo
 /// <summary>Resolves its services late, as providers come first.</summary>
 internal sealed class ExpirySilo(IServiceProvider services) : IExpirySilo
 {
+    /// <summary>Returns false for the silos that take no part.</summary>
+    public Func<SiloAddress, bool> Counts { get; init; } = static _ => true;
+
     public string Self => services.GetRequiredService<ILocalSiloDetails>().SiloAddress.ToParsableString();
 
     /// <summary>A silo that has died while it joined keeps that status for long, and would stop the clock.</summary>
     public IReadOnlySet<string> ListLive() =>
         services.GetRequiredService<IClusterMembershipService>().CurrentSnapshot.Members.Values
-            .Where(static silo => silo.Status is SiloStatus.Active or SiloStatus.ShuttingDown)
+            .Where(silo => silo.Status is SiloStatus.Active or SiloStatus.ShuttingDown && Counts(silo.SiloAddress))
             .Select(static silo => silo.SiloAddress.ToParsableString()).Append(Self).ToHashSet();
 
     public IReadOnlySet<GrainId> ListActive() =>

@@ -36,7 +36,8 @@ internal sealed class StateExpiry(
 
     public HeldStates Held { get; } = new(keeper.Silo);
 
-    public ExpirySweep Sweep { get; } = new(keeper, registers, changes, exempt);
+    public ExpirySweep Sweep { get; } =
+        new(keeper, registers, new StateChores(keeper.Settings, registers, changes, exempt));
 
     private CallExpiry WithoutRule => field ??= new(this, rule: null);
 

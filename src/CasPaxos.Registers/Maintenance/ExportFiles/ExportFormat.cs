@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
+using CasPaxos.Records;
 using CasPaxos.Roots;
 
 namespace CasPaxos.Registers.Maintenance;
@@ -81,6 +82,10 @@ internal sealed record ExportHeader(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public JsonObject? Forgotten { get; init; }
 
+    /// <summary>The clock of <see cref="ExportLine.Lifetime"/> before the first line was read; null for none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ClockReading? Clock { get; init; }
+
     /// <summary>In a backup: true if its author has asked for a listing.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Listing { get; init; }
@@ -141,6 +146,10 @@ internal sealed record ExportLine
     [JsonIgnore(Condition = IfSet)]
     public string? Fence { get; init; }
 
+    /// <summary>The deadline of the register. Releases up to 0.8 ignore it, and import a permanent register.</summary>
+    [JsonIgnore(Condition = IfSet)]
+    public Lifetime? Lifetime { get; init; }
+
     /// <summary>Why the register has no value in the file.</summary>
     [JsonIgnore(Condition = IfSet)]
     public string? Unreadable { get; init; }
@@ -175,6 +184,9 @@ internal sealed record ExportLine
         var line = new ExportLine { Key = key.Text, Etag = etag.ToString(), Fence = fence?.ToString() };
         return etag.IsAbsent ? line : line with { Version = etag.Version, Value = value };
     }
+
+    public static ExportLine Of(ListedRegister register) =>
+        Of(register.Key, register.ETag, register.Value, register.Fence) with { Lifetime = register.Lifetime };
 
     /// <summary>Returns the line for the readers of a file, which know nothing of compression.</summary>
     public ExportLine Unpacked() => Value is { } value && PackedState.TryUnpack(Key!, value.Span) is { } plain

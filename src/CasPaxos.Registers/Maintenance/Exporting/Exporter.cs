@@ -32,6 +32,7 @@ internal static class Exporter
         {
             GrainKeys = await RepeatAsync(GrainKeysRecord),
             Forgotten = await RepeatAsync(ForgottenRecord),
+            Clock = (await registers.Lifetimes.ReadAsync(cancellationToken))?.Clock,
         };
 
         async Task<JsonObject?> RepeatAsync(string name) => kind == ExportKind.Backup
@@ -114,7 +115,7 @@ internal static class Exporter
 
     public static IEnumerable<ExportLine> LinesOf(RegisterPage page)
     {
-        var lines = page.Registers.Select(static one => ExportLine.Of(one.Key, one.ETag, one.Value, one.Fence));
+        var lines = page.Registers.Select(ExportLine.Of);
         return page.Unreadable.Count == 0 ? lines : lines
             .Concat(page.Unreadable.Select(
                 static one => new ExportLine { Key = one.Key.Text, Unreadable = one.Problem }))

@@ -107,7 +107,8 @@ internal sealed class RootListing(IRegisterClient registers, Pace pace, Register
     private async Task<ExportLine> ReadRootAsync(CancellationToken cancellationToken)
     {
         var read = await ReadAsync(registers, key, cancellationToken);
-        return ExportLine.Of(key, read.Current.ETag, read.Current.Payload, read.Fence);
+        return ExportLine.Of(key, read.Current.ETag, read.Current.Payload, read.Fence)
+            with { Lifetime = read.Lifetime };
     }
 
     private Task<Outcome.Applied> ReadAsync(IRegisterClient from, RegisterKey register, CancellationToken stop) =>

@@ -233,7 +233,7 @@ internal sealed class Salvage
         {
             null => Unreadable("A newer version has written the register."),
             { IsErasable: true } => null,
-            var record => ExportLine.Of(rows.Key, record.View.ETag, record.Payload, record.Fence),
+            var record => ExportLine.Of(ListedRegister.Of(rows.Key, record)),
         };
 
         ExportLine Unreadable(string why) => new() { Key = rows.Key.Text, Unreadable = why };

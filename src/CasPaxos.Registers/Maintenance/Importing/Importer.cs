@@ -275,10 +275,10 @@ internal sealed class Importer
             yield return last;
         }
 
-        // A root must follow its parts, and a fence needs a look at its lock.
+        // A root must follow its parts, a fence needs a look at its lock, and a lifetime needs a stamp.
         (RegisterKey, ReadOnlyMemory<byte>?) ToLoad(ExportLine line) => (
             new RegisterKey(line.Key!),
-            line is { Value: { } value, Fence: null } && !Root.IsRoot(value.Span)
+            line is { Value: { } value, Fence: null, Lifetime: null } && !Root.IsRoot(value.Span)
                 && !_options.Withheld.Contains(line.Key!) ? RootImport.ContentOf(value) : null);
     }
 
@@ -355,7 +355,12 @@ internal sealed class Importer
         }
 
         var (result, before, after) = await _writes.WriteAsync(
-            new(key, RootImport.ContentOf(line.Value), fence, _survey.HasGap(key)), cancellationToken);
+            new(key, RootImport.ContentOf(line.Value), fence, _survey.HasGap(key))
+            {
+                Lifetime = line.Lifetime,
+                Clock = Summary.File.Clock,
+            },
+            cancellationToken);
 
         // If the cluster is behind its own file, all its stores were put back to an earlier state.
         if (!_options.DryRun && (raising.IsValueCreated || before < line.Version))

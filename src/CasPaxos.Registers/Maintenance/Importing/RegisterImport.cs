@@ -1,4 +1,5 @@
 using CasPaxos.Changes;
+using CasPaxos.Records;
 
 namespace CasPaxos.Registers.Maintenance;
 
@@ -8,7 +9,21 @@ namespace CasPaxos.Registers.Maintenance;
 /// <param name="Fence">Null for none.</param>
 /// <param name="HasGap">True for a log whose parts are not all in the file.</param>
 internal readonly record struct ImportedRegister(
-    RegisterKey Key, ReadOnlyMemory<byte>? Value, FencingToken? Fence = null, bool HasGap = false);
+    RegisterKey Key, ReadOnlyMemory<byte>? Value, FencingToken? Fence = null, bool HasGap = false)
+{
+    public Lifetime? Lifetime { get; init; }
+
+    /// <summary>The clock of the file's header.</summary>
+    public ClockReading? Clock { get; init; }
+
+    /// <summary>What the register had left when the file was made. No stamp is imported (rule E9).</summary>
+    public TimeSpan? TimeToLive =>
+        Lifetime is null ? null : TimeSpans.Max(LifetimeRules.FindLeft(Lifetime, Clock), TimeSpan.FromSeconds(1));
+
+    /// <summary>True if a register has the deadline of the file, or one that an import of the file has made.</summary>
+    public bool HasDeadline(Lifetime? present) =>
+        present == Lifetime || (present is not null && present.Seconds == TimeToLive?.TotalSeconds);
+}
 
 /// <summary>
 /// Gives a register the value of a file, in one conditional change. So its users never find it absent in between, and a
@@ -56,7 +71,7 @@ internal sealed class RegisterImport(
             var (version, isRemoved) =
                 (found.Position?.Version ?? 0, mayBeRemoved && found.Fence is null && (isOwn || found.Current.Exists));
             fence = isRemoved || found.Fence?.Admits(fence) == false ? found.Fence : fence; // It is never lowered.
-            var (result, change) = Plan(found.Current, wanted, raisesFence: fence != found.Fence);
+            var (result, change) = Plan(found, wanted, raisesFence: fence != found.Fence);
             result = result == ImportResult.Unchanged && isRemoved ? ImportResult.Conflict : result;
             if (change is null || options.DryRun)
             {
@@ -79,6 +94,7 @@ internal sealed class RegisterImport(
         async Task<Outcome.Applied?> TryAsync(Change next)
         {
             var operation = RegisterClient.NewOperation(next) with { Token = fence, KeepsPacked = true };
+            operation = operation with { TimeToLive = wanted.TimeToLive };
             var outcome = await registers.ExecuteAsync(key, operation, timeout: null, cancellationToken);
             return outcome is Outcome.Applied or Outcome.Refused
                 ? outcome as Outcome.Applied
@@ -86,10 +102,12 @@ internal sealed class RegisterImport(
         }
     }
 
-    private (ImportResult Result, Change? Change) Plan(Snapshot current, ImportedRegister wanted, bool raisesFence)
+    private (ImportResult Result, Change? Change) Plan(Outcome.Applied found, ImportedRegister wanted, bool raisesFence)
     {
+        var current = found.Current;
         var content = current.Exists ? RootImport.ContentOf(current.Payload) : null;
-        if (wanted.Value is not { } value || (content is { } present && IsSame(present, value, logs)))
+        if (wanted.Value is not { } value
+            || (content is { } present && IsSame(present, value, logs) && wanted.HasDeadline(found.Lifetime)))
         {
             var restart = wanted.Value is null ? null : RootImport.FindRestart(current);
             return raisesFence ? (ImportResult.Fenced, restart ?? new Change.Fence())

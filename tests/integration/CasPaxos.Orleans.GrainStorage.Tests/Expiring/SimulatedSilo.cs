@@ -83,7 +83,8 @@ internal sealed class SimulatedSilo : IExpirySilo
     {
         if (_kind != SiloKind.Stranger)
         {
-            new ExpiryWatch(_storage.Expiry!, Process.Time, NullLogger.Instance)
+            var expiry = _storage.Expiry!;
+            new ExpiryWatch(expiry.Keeper, expiry.Sweep, Process.Time, NullLogger.Instance) { States = expiry }
                 .AddJobs(
                     new JobRunner(Process.Time, Process.Threads, NullLogger.Instance).Add,
                     JobPlace.Caretaker(() => _run.SweepsByTeam || ExpiryHosting.IsSweeper(this, caretaker: null)))
