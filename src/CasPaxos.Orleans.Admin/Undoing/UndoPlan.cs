@@ -90,7 +90,7 @@ internal sealed class UndoPlan(IRegisterClient registers, UndoTarget target)
             }
 
             var isSame = next?.Key == present.Key.Text;
-            Add(present.Key.Text, present.Value, isSame ? next : null, survey);
+            Add(present.Key.Text, present.Value, isSame ? next : null, survey, present.Lifetime);
             next = !isSame ? next : lines.MoveNext() ? lines.Current : null;
         }
 
@@ -140,7 +140,8 @@ internal sealed class UndoPlan(IRegisterClient registers, UndoTarget target)
                 (text.Length - start > chars ? "…" : "");
     }
 
-    private void Add(string key, ReadOnlyMemory<byte>? now, ExportLine? line, ExportSurvey survey)
+    private void Add(
+        string key, ReadOnlyMemory<byte>? now, ExportLine? line, ExportSurvey survey, Records.Lifetime? lifetime = null)
     {
         var (then, register) = (RootImport.ContentOf(line?.Value), new RegisterKey(key));
         var owner = target.FindOwner(key, line?.Value ?? now ?? default);
@@ -155,6 +156,8 @@ internal sealed class UndoPlan(IRegisterClient registers, UndoTarget target)
             isCleared: then is null && now is { } marker && PastRegisters.IsCleared(key, marker),
             isUnknown || source is not null ? PastState.Unknown
                 : then is not { } value ? PastState.Absent
+                : !new ImportedRegister { Lifetime = line!.Lifetime, Clock = survey.Header.Clock }.HasDeadline(lifetime)
+                    ? PastState.Other
                 : now is { } present && RegisterImport.IsSame(present, value, survey.Logs) ? PastState.Same
                 : PastState.Other);
         if (action is null)

@@ -224,7 +224,7 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
                     "take this undo back, you may need 'caspaxos import --overwrite --accept-loss'.");
             }
 
-            var line = ExportLine.Of(register.Key, register.ETag, register.Value);
+            var line = ExportLine.Of(register with { Fence = null });
             await foreach (var lines in new RootListing(registers, pace, register.Key).ReadAsync(line, stop))
             {
                 yield return lines;
