@@ -16,6 +16,7 @@ public sealed class ReadmeTests
             await StorageSlotHost.StartAsync(1, (silo, _) => AddTo(silo, postgres.ConnectionStrings));
 
         Assert.True(await UseAsync(cluster.Client));
+        Assert.True(await ExpireAsync(cluster.Client));
     }
 
     [Fact]
@@ -26,7 +27,7 @@ public sealed class ReadmeTests
         var source = File.ReadAllText(
             Checkout.PathOf("tests", "integration", "CasPaxos.Orleans.Tests", "ReadmeTests.cs"));
 
-        foreach (var sample in (string[])["silo sample", "grain sample"])
+        foreach (var sample in (string[])["silo sample", "grain sample", "expiry sample", "prefix sample"])
         {
             var lines = Between(source, $"// <{sample}>\n", $"        // </{sample}>").Split('\n')
                 .Select(line => line.Length > 8 ? line[8..] : line.Trim());
@@ -66,6 +67,24 @@ public sealed class ReadmeTests
 
         // </grain sample>
         return attempt.Applied;
+    }
+
+    private static async Task<bool> ExpireAsync(IGrainFactory grainFactory)
+    {
+        // <expiry sample>
+        var name = grainFactory.GetRegister<string>("names/ada");
+        var reserved = await name.WithTimeToLive(TimeSpan.FromMinutes(10)).TryCreateAsync("user 17");
+        Console.WriteLine(reserved.Applied ? "reserved" : "taken");
+
+        var expiring = grainFactory.GetRegisterClient().WithTimeToLive(TimeSpan.FromMinutes(2));
+        var counted = await expiring.IncrementAsync(new RegisterKey($"rate/ada/{DateTime.UtcNow.Minute}"));
+        // </expiry sample>
+
+        // <prefix sample>
+        var deletion = await grainFactory.GetRegisterClient().DeleteByPrefixAsync("rate/", dryRun: true);
+        Console.WriteLine(deletion.IsComplete ? $"{deletion.Deleted} would be deleted." : deletion.Problems[0]);
+        // </prefix sample>
+        return reserved.Applied && counted is Outcome.Applied && deletion.Deleted == 1;
     }
 
     private static string Between(string text, string begin, string end)
