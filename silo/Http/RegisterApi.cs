@@ -241,6 +241,7 @@ internal sealed class RegisterApi(
         var (prefix, dryRun) = (QueryReader.Text(request, "prefix") ?? "", QueryReader.Flag(request, "dryRun"));
         keys.Admit(prefix);
         PrefixDeletion.Validate(prefix);
+        keys.AdmitAll(prefix);
         context.Features.Get<Caller>()?.Demand(dryRun ? AccessRights.Read : AccessRights.Write, prefix);
         var fenced = WithToken(request);
         return RunListingAsync(context, async () =>

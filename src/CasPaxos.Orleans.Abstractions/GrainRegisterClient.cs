@@ -86,6 +86,7 @@ public sealed class GrainRegisterClient : IRegisterClient, IWatchable, IHasParts
         // without a copy (rule 23).
         var own = operation with { Change = operation.Change.Copy() };
         var outcome = await DeliverAsync(key, routes, own, timeout ?? _options.Timeout, cancellationToken);
+        outcome = outcome is Outcome.Unknown unknown ? unknown with { TimeToLive = operation.TimeToLive } : outcome;
         return cancellationToken.IsCancellationRequested && outcome is Outcome.Unknown or Outcome.Unavailable
             ? throw new RegisterCanceledException(key, outcome, cancellationToken)
             : outcome;

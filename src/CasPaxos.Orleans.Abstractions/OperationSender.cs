@@ -29,6 +29,11 @@ internal sealed class OperationSender(
         "The operation does not fit the register's current state. An earlier request may still take effect later, " +
         "since the register has no room to finalize the operation.";
 
+    /// <summary>What a silo of release 0.8 answers to <see cref="RequestVerb.ExecuteExpiring"/>.</summary>
+    private const string UnknownVerb = "The request 5 is unknown or incomplete.";
+
+    private const string NoTimeToLive = "A silo of release 0.8 knows no time to live. Upgrade all silos first.";
+
     private readonly long _began = time.GetTimestamp();
     private readonly List<Task<OutcomeMessage>> _sent = [];
     private readonly List<Task<OutcomeMessage>> _asked = []; // Position requests.
@@ -266,7 +271,7 @@ internal sealed class OperationSender(
         if (_isRead || IsAlone)
         {
             ThrowIfForbidden(failure);
-            throw new ArgumentException(failure.Message, failure);
+            throw new ArgumentException(failure.Message is UnknownVerb ? NoTimeToLive : failure.Message, failure);
         }
 
         return null;

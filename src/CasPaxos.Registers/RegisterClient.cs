@@ -162,7 +162,7 @@ public sealed class RegisterClient : IRegisterClient, IHasParts, IHasEnvironment
         // to a user interface.
         var outcome = await Lifetimes.ExecuteAsync(key, operation, timeout, cancellationToken)
             .ConfigureAwait(Surroundings.AnyThread);
-        outcome = await Lifetimes.AddTimeLeftAsync(operation, outcome, cancellationToken);
+        outcome = await Lifetimes.AddTimeAsync(key, operation, outcome, cancellationToken);
         outcome = outcome is Outcome.Applied || Configuration.Map is null ? outcome : NameTeam(key, outcome);
         var duration = _time.GetElapsedTime(began);
         _telemetry.Operated(operation.Change, outcome, duration, activity);

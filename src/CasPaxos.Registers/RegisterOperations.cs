@@ -114,8 +114,8 @@ public static class RegisterOperations
             RegisterKey key, Change change, Outcome.Unknown unknown, CancellationToken cancellationToken = default)
         {
             ArgumentNullException.ThrowIfNull(unknown);
-            return client.ExecuteAsync(
-                key, new Operation(unknown.Id, change, unknown.RetryPosition), null, cancellationToken);
+            var retry = new Operation(unknown.Id, change, unknown.RetryPosition) { TimeToLive = unknown.TimeToLive };
+            return client.ExecuteAsync(key, retry, null, cancellationToken);
         }
 
         /// <summary>Returns a register with values of one type.</summary>

@@ -69,7 +69,11 @@ public closed record Outcome
     /// <param name="Id">To learn the outcome, retry with this id and <paramref name="RetryPosition"/>.</param>
     /// <param name="RetryPosition">The position of the register before the first request of the operation.</param>
     /// <param name="Reason">Human-readable description.</param>
-    public sealed record Unknown(OperationId Id, Position RetryPosition, string Reason) : Outcome;
+    public sealed record Unknown(OperationId Id, Position RetryPosition, string Reason) : Outcome
+    {
+        /// <summary>That of the operation. A retry without it would make the register permanent.</summary>
+        internal TimeSpan? TimeToLive { get; init; }
+    }
 
     /// <summary>No quorum could be reached in time. Nothing was accepted anywhere, and nothing will be.</summary>
     /// <param name="Reason">Human-readable description.</param>

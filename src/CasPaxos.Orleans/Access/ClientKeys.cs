@@ -41,6 +41,10 @@ internal sealed class ClientKeys(IOptions<CasPaxosOptions> options, IEnumerable<
         }
     }
 
+    /// <summary>Also refuses a prefix that merely covers reserved keys.</summary>
+    public void AdmitAll(string prefix) =>
+        Admit(Array.Find(_reserved, one => one.StartsWith(prefix, StringComparison.Ordinal)) ?? prefix);
+
     /// <summary>
     /// Removes reserved registers from a page. The page may then be empty but still have a next one. That one begins
     /// after the reserved prefix.

@@ -49,10 +49,21 @@ internal sealed class RegisterChores(RegisterClient registers) : IChores
     }
 
     /// <summary>The clock of the stamp is lost, so the time begins again (rule E9).</summary>
-    private Task<Outcome> RestartAsync(ListedRegister found, Lifetime lifetime, CancellationToken stop)
+    private async Task<Outcome> RestartAsync(ListedRegister found, Lifetime lifetime, CancellationToken stop)
     {
-        var operation = RegisterClient.NewOperation(new Change.CompareAndSwap(found.ETag, found.Value));
-        operation = operation with { Token = found.Fence, TimeToLive = TimeSpan.FromSeconds(lifetime.Seconds) };
-        return registers.ExecuteAsync(found.Key, operation, timeout: null, stop);
+        var operation = RegisterClient.NewOperation(new Change.CompareAndSwap(found.ETag, found.Value)) with
+        {
+            Token = found.Fence,
+            TimeToLive = TimeSpan.FromSeconds(lifetime.Seconds),
+            KeepsPacked = true,
+        };
+        try
+        {
+            return await registers.ExecuteAsync(found.Key, operation, timeout: null, stop);
+        }
+        catch (ArgumentException refusal)
+        {
+            return new Outcome.Unavailable(refusal.Message); // One register must not stop the scan.
+        }
     }
 }

@@ -90,6 +90,8 @@ internal sealed class SiloRegisters(
         client.Lifetimes.FindRefusal = key =>
             Array.Find(states.Value, one => key.Text.StartsWith(one, StringComparison.Ordinal)) is { } prefix
                 ? ManagedKeys.Explain(prefix)
+                : Host.Services.GetRequiredService<SiloVersions>().HasOldService()
+                    ? "A silo of release 0.8 runs, whose changes would remove it. Upgrade all silos first."
                 : Needs.Obstacle;
     }
 

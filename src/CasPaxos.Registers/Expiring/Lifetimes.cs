@@ -1,4 +1,5 @@
 using System.Text.Json;
+using CasPaxos.Changes;
 using CasPaxos.Records;
 using CasPaxos.Registers.Maintenance;
 
@@ -55,27 +56,34 @@ internal sealed class Lifetimes(RegisterClient client)
             ? StampAndExecuteAsync(key, operation, time, timeout, stop)
             : client.ExecuteUntilAsync(key, WithClock(operation), timeout, stop);
 
-    /// <summary>Adds <see cref="Outcome.Applied.TimeToLive"/>. Only a first read waits for the clock.</summary>
-    public async ValueTask<Outcome> AddTimeLeftAsync(Operation operation, Outcome outcome, CancellationToken stop)
+    /// <summary>Adds the time to live to an outcome. Only a first read waits for the clock.</summary>
+    public async ValueTask<Outcome> AddTimeAsync(
+        RegisterKey key, Operation operation, Outcome outcome, CancellationToken stop)
     {
         if (outcome is not Outcome.Applied { Lifetime: { } lifetime } applied)
         {
-            return outcome;
+            return outcome is Outcome.Unknown unknown ? unknown with { TimeToLive = operation.TimeToLive } : outcome;
         }
 
-        var reading = operation.Change.IsRead && _last is null ? ReadAsync(stop) : Task.CompletedTask;
+        // The key is covered already, unless the record was lost.
+        var reading = operation.Change.IsRead && Last?.Covers(key) != true
+            ? UpdateAsync(one => one.Cover(key), stop)
+            : Task.CompletedTask;
         await reading.ConfigureAwait(Surroundings.AnyOutcome);
         var now = _last is { Record.Clock: var clock } last ? clock with { Now = clock.Now + Elapsed(last) } : null;
         return applied with { TimeToLive = LifetimeRules.FindLeft(lifetime, now) };
     }
 
+    /// <summary>An old reading decides nothing, because an accepted loss may have set the clock back since.</summary>
     private Operation WithClock(Operation operation) =>
-        Last is { } last && operation.OfStorage is null ? operation with { Clock = last.Clock } : operation;
+        _last is { } last && operation.OfStorage is null && Elapsed(last) <= FreshMilliseconds
+            ? operation with { Clock = last.Record.Clock }
+            : operation;
 
     private async Task<Outcome> StampAndExecuteAsync(
         RegisterKey key, Operation operation, TimeSpan time, TimeSpan? timeout, CancellationToken stop)
     {
-        Validate(key, time);
+        Validate(key, operation, time);
         var reading = _last;
         try
         {
@@ -97,7 +105,7 @@ internal sealed class Lifetimes(RegisterClient client)
             .ConfigureAwait(Surroundings.AnyThread);
     }
 
-    private void Validate(RegisterKey key, TimeSpan time)
+    private void Validate(RegisterKey key, Operation operation, TimeSpan time)
     {
         if (time <= TimeSpan.Zero || time > LifetimeRules.Longest)
         {
@@ -106,7 +114,14 @@ internal sealed class Lifetimes(RegisterClient client)
                 "register that never expires.");
         }
 
-        if ((ManagedKeys.FindRefusal(key.Text) ?? FindRefusal(key)) is { } refusal)
+        // Only silos know the prefixes of their storages. Imports and the scan write what had a time to live already.
+        var value = (operation.Change as Change.Put)?.Payload ?? (operation.Change as Change.Create)?.Payload
+            ?? (operation.Change as Change.CompareAndSwap)?.Payload ?? default;
+        var ofState = !operation.KeepsPacked && PackedState.IsKeyOfState(key.Text)
+            && PackedState.LooksLikeState(value.Span)
+            ? "Its key and value have the form of a grain's state. Use a key with another number of slashes."
+            : null;
+        if ((ManagedKeys.FindRefusal(key.Text) ?? FindRefusal(key) ?? ofState) is { } refusal)
         {
             throw new ArgumentException($"The register '{key}' cannot have a time to live. {refusal}");
         }

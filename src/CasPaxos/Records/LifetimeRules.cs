@@ -31,7 +31,7 @@ internal static class LifetimeRules
     /// <summary>Returns the reading from which a register is deleted.</summary>
     public static long DueAt(Lifetime lifetime) => EndOf(lifetime) + Slack;
 
-    /// <summary>Any reading may decide, however old it is, because a clock never goes back.</summary>
+    /// <summary>An earlier reading may decide too, because it only makes a register live longer.</summary>
     public static bool IsDue(Lifetime? lifetime, ClockReading? clock) =>
         lifetime is not null && clock?.Id == lifetime.Clock && clock.Now >= DueAt(lifetime);
 

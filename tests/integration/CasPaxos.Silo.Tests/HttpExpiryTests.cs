@@ -1,3 +1,7 @@
+using CasPaxos.Orleans;
+using CasPaxos.Orleans.Access;
+using Microsoft.Extensions.Options;
+
 namespace CasPaxos.Silo.Tests;
 
 /// <summary>The time to live over HTTP.</summary>
@@ -32,6 +36,16 @@ public sealed class HttpExpiryTests
 
         Assert.Equal(400, answer.Status);
         Assert.Contains(reason, answer.Body, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_prefix_that_covers_the_states_of_a_storage_cannot_be_deleted()
+    {
+        var keys = new ClientKeys(Options.Create(new CasPaxosOptions()), [new("states/")]);
+
+        keys.AdmitAll("statistics/");
+
+        Assert.Throws<UnauthorizedAccessException>(() => keys.AdmitAll("state"));
     }
 
     [Fact]

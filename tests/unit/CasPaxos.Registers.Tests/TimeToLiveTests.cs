@@ -98,7 +98,31 @@ public sealed class TimeToLiveTests
         Assert.Null(Assert.Single(listed.Registers).Lifetime);
     }
 
+    [Fact]
+    public async Task A_retry_of_a_write_that_was_not_applied_has_its_time_to_live()
+    {
+        var operation = RegisterClient.NewOperation(new Change.Put(new byte[1])) with { TimeToLive = Minute };
+        var lost = await _cluster.Lifetimes.AddTimeAsync(
+            Key, operation, new Outcome.Unknown(operation.Id, Position.Start, "No quorum."), default);
+
+        await _cluster.RetryAsync(Key, operation.Change, (Outcome.Unknown)lost);
+
+        Assert.Equal(60, await LeftAsync(_cluster));
+    }
+
+    [Fact]
+    public async Task An_old_reading_of_the_clock_deletes_nothing()
+    {
+        await Name.WithTimeToLive(Minute).WriteAsync("a");
+        await AdvanceAsync(_cluster, seconds: 100);
+
+        _time.AdjustTime(_time.GetUtcNow().AddSeconds(6));
+
+        Assert.True((await Name.ReadAsync()).Exists);
+    }
+
     [Theory]
+    [InlineData("states/shop/cart/1/state", 60, "form of a grain's state")]
     [InlineData("grains/shop/cart/1/state", 60, "'grains/' are reserved")]
     [InlineData("coordination/locks/report", 60, "'coordination/locks/' are reserved")]
     [InlineData("coordination/sessions/1", 60, "'coordination/sessions/' are reserved")]
@@ -108,7 +132,8 @@ public sealed class TimeToLiveTests
     {
         var writer = _cluster.WithTimeToLive(TimeSpan.FromSeconds(seconds));
 
-        var refusal = await Assert.ThrowsAsync<ArgumentException>(() => writer.PutAsync(new(key), new byte[1]));
+        var refusal = await Assert.ThrowsAsync<ArgumentException>(
+            () => writer.PutAsync(new(key), new byte[] { 1, 0 }));
 
         Assert.Contains(reason, refusal.Message, StringComparison.Ordinal);
         Assert.Equal("", await Imports.ListAsync(_cluster));
