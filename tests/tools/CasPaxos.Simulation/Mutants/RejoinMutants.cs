@@ -70,7 +70,7 @@ internal static class RejoinMutants
             "A server that cannot show its history serves by its marks (rule R8).",
             new Patch("client/SlotMarks.cs", "when opening.IsUnproved &&", "when opening.Serves &&"))
         {
-            From = 5,
+            From = 85,
         },
         new(
             "silence-admits-unproved-start",
