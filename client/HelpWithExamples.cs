@@ -47,6 +47,7 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
               caspaxos undo /backups/shop --at "20m ago" --grain ledger/1             lists the changes
               caspaxos undo /backups/shop --at 14:05 --grain-type ledger --apply      carries them out
               caspaxos undo /backups/shop --at "yesterday 9:00" --grain ledger/1 --show
+              caspaxos undo /backups/shop --at 14:05 --grains orders.csv              takes a list of grains
             """,
         ["forget"] =
             """

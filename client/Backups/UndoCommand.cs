@@ -8,28 +8,9 @@ using CasPaxos.Registers.Maintenance;
 
 namespace CasPaxos.Client;
 
-/// <summary>Shows a grain or a key as it was in a backup, or brings that back into the running cluster.</summary>
+/// <summary>Shows grains or a key as it was in a backup, or brings that back into the running cluster.</summary>
 internal static class UndoCommand
 {
-    private static readonly Option<string?> Grain = new("--grain")
-    {
-        Description = "One grain: its type or class, a slash, and its key, such as ledger/1. It covers the grain's " +
-            "states, events, durable collections and reminders.",
-        HelpName = "TYPE/KEY",
-    };
-
-    private static readonly Option<string?> GrainType = new("--grain-type")
-    {
-        Description = "All grains of this type or class.",
-        HelpName = "TYPE",
-    };
-
-    private static readonly Option<string?> OneKey = new("--key")
-    {
-        Description = "The register with exactly this key.",
-        HelpName = "KEY",
-    };
-
     private static readonly Option<string?> Save = new("--save")
     {
         Description = "The folder or the new file in which --apply first saves the present values. Default: the " +
@@ -44,8 +25,8 @@ internal static class UndoCommand
 
     private static readonly Option<bool> AcceptLoss = new("--accept-loss")
     {
-        Description = "Accepts transactional states that no running silo can check, and the undo of a type after " +
-            "more erasures than the cluster knows.",
+        Description = "Accepts transactional states that no running silo can check, and the undo of a type or a " +
+            "list after more erasures than the cluster knows.",
     };
 
     private static readonly Option<bool> Apply = new("--apply")
@@ -55,29 +36,33 @@ internal static class UndoCommand
 
     private static readonly Option<bool> Show = new("--show")
     {
-        Description = "Only prints what the grain or the key held at that time. Needs no cluster.",
+        Description = "Only prints what the grains or the key held at that time. Needs no cluster.",
     };
 
     public static Command Create() => CommandLineProgram.Of(
         "undo",
-        "Brings a grain, a grain type or a key back to an earlier time, while the cluster is in use. Lists what " +
+        "Brings grains, a grain type or a key back to an earlier time, while the cluster is in use. Lists what " +
         "would be changed, created and deleted, and does it only with --apply. Exit code 3 if nothing is found, 9 if " +
         "some registers stay as they are, or a silo does not answer. Needs --direct.",
         RunAsync,
-        ExportSource.Argument, ExportSource.At, Grain, GrainType, OneKey, GrainOptions.Exact, GrainOptions.Escaped,
+        ExportSource.Argument, ExportSource.At, UndoTargetOptions.Grain, UndoTargetOptions.Grains,
+        UndoTargetOptions.GrainType, UndoTargetOptions.Key, GrainOptions.Exact, GrainOptions.Escaped,
         Apply, Save, OtherCluster, AcceptLoss, Show, Job.Rate, ExportSource.KeyFile);
 
     private static async Task<int> RunAsync(CommandContext context)
     {
-        var (target, pace) = (ReadTarget(context), Job.ReadPace(context, "done"));
+        var refusal = context.Get(Show) ? "The backup cannot be read." : AdminException.Refused;
+        var backup = ExportSource.Read(context, refusal);
+        var pace = Job.ReadPace(context, "done");
         if (context.Get(ExportSource.At) is null && BackupInput.IsPlace(context.Get(ExportSource.Argument)))
         {
             throw CommandFailedException.Usage("--at is missing. Name a time before the mistake, such as '20m ago'.");
         }
 
+        var target = await UndoTargetOptions.ReadAsync(context, backup);
         if (context.Get(Show))
         {
-            return await ShowAsync(context, target);
+            return await ShowAsync(context, target, backup);
         }
 
         await using var service = await context.ConnectDirectAsync(new ChangeCatalog(RestoreCommand.ValueBytesMost));
@@ -86,19 +71,18 @@ internal static class UndoCommand
             AcceptsOtherCluster = context.Get(OtherCluster),
             AcceptsLoss = context.Get(AcceptLoss),
             Request = MomentRequest.Of(
-                context.Get(ExportSource.At), "undo", context.Get(Grain), context.Get(GrainType), context.Get(OneKey),
+                context.Get(ExportSource.At), "undo",
+                target.List?.Name ?? context.Get(UndoTargetOptions.Grain)?.FirstOrDefault(),
+                context.Get(UndoTargetOptions.GrainType), target.Key,
                 GlobalOptions.FindServiceId(context), $"{GrainOptions.ReadNotation(context)}"),
         };
-        var file = await undo.PlanAsync(ExportSource.Read(context), context.Get(Apply), context.Token);
-        GrainOptions.NoteNumber(context, target.Grains, undo.Plan.Owner);
+        var file = await undo.PlanAsync(backup, context.Get(Apply), context.Token);
+        GrainOptions.NoteNumber(context, target.Selectors.FirstOrDefault(), undo.Plan.Owner);
 
         // Deletions come last, where they are seen even among thousands of changes.
         foreach (var change in undo.Plan.Changes.Where(_ => !context.Printer.Json).OrderBy(static one => one.Action))
         {
-            context.Printer.Line(
-                $"{Job.NameOf(change.Action)}\t{NameOf(change.Key, change.Owner)}\n" +
-                $"  now:  {ShellText.Escape(change.Now ?? "(nothing)")}\n" +
-                $"  then: {ShellText.Escape(change.Then ?? "(nothing)")}");
+            context.Printer.Line(string.Join('\n', Describe(change)));
         }
 
         var warnings = await undo.ListWarningsAsync(file, context.Token);
@@ -107,27 +91,33 @@ internal static class UndoCommand
         return Report(context, file, undo, saved, warnings);
     }
 
-    private static UndoTarget ReadTarget(CommandContext context)
+    private static IEnumerable<string> Describe(UndoChange change)
     {
-        var service = GlobalOptions.FindServiceId(context);
-        var notation = GrainOptions.ReadNotation(context);
-        return (context.Get(Grain), context.Get(GrainType), context.Get(OneKey)) switch
+        yield return $"{Job.NameOf(change.Action)}\t{NameOf(change.Key, change.Owner)}";
+        foreach (var member in change.Members ?? [])
         {
-            ({ } grain, null, null) => new(GrainSelector.ReadGrain(grain, notation), service),
-            (null, { } type, null) => new(GrainSelector.ReadType(type, notation), service),
-            (null, null, { } key) => UndoTarget.OfKey(key),
-            _ => throw CommandFailedException.Usage("Give one of --grain TYPE/KEY, --grain-type TYPE and --key KEY."),
-        };
-    }
-
-    private static async Task<int> ShowAsync(CommandContext context, UndoTarget target)
-    {
-        if (context.Get(Apply) || target.Grains is { IsWholeType: true })
-        {
-            throw CommandFailedException.Usage("--show prints one --grain or one --key, and does not go with --apply.");
+            yield return $"  {TextOf(member.Path)}: now {TextOf(member.Now)}, then {TextOf(member.Then)}";
         }
 
-        var backup = ExportSource.Read(context, "The backup cannot be read.");
+        if (change.Members is null)
+        {
+            yield return $"  now:  {TextOf(change.Now)}\n  then: {TextOf(change.Then)}";
+        }
+        else if (change.MoreMembers > 0)
+        {
+            yield return $"  Further members that differ: {change.MoreMembers:N0}";
+        }
+
+        static string TextOf(string? text) => ShellText.Escape(text ?? "(nothing)");
+    }
+
+    private static async Task<int> ShowAsync(CommandContext context, UndoTarget target, BackupInput backup)
+    {
+        if (context.Get(Apply) || target.IsWholeType)
+        {
+            throw CommandFailedException.Usage("--show prints grains or one --key, and does not go with --apply.");
+        }
+
         var (file, registers) = await backup.ReadAsync(
             own: null,
             async (header, lines) =>
@@ -176,9 +166,9 @@ internal static class UndoCommand
     /// <summary>Returns the command that takes an undo back, with the same connection but without passwords.</summary>
     private static string TakeBack(CommandContext context, UndoPlan plan, string saved)
     {
-        var target = plan.Owner is { } grain
-            ? $"{grain.ToOptions()} --service-id {ShellText.Quote(grain.Service)}"
-            : $"--key {ShellText.Quote(context.Get(OneKey)!)}";
+        var target = plan.Owner is { } grain ? $" {grain.ToOptions()} --service-id {ShellText.Quote(grain.Service)}"
+            : context.Get(UndoTargetOptions.Key) is { } one ? $" --key {ShellText.Quote(one)}"
+            : ""; // The file of a list names its grains.
         var connection =
             from option in context.Parsed.RootCommandResult.Command.Options
             let given = context.Parsed.GetResult(option)
@@ -191,7 +181,7 @@ internal static class UndoCommand
             ? $" {ExportSource.KeyFile.Name} {ShellText.Quote(path)}"
             : "";
         var loss = context.Get(AcceptLoss) ? $" {AcceptLoss.Name}" : "";
-        return $"caspaxos undo {ShellText.Quote(saved)} {target} --apply{loss}{key}{string.Concat(connection)}";
+        return $"caspaxos undo {ShellText.Quote(saved)}{target} --apply{loss}{key}{string.Concat(connection)}";
     }
 
     private static int Report(
@@ -247,8 +237,8 @@ internal static class UndoCommand
 
     private static CommandFailedException NotFound(UndoTarget target) => new(
         ExitCodes.Absent,
-        target.Grains is null
-            ? $"There is no register '{ShellText.Escape(target.Key!)}' at that restore point."
+        target.Key is { } key
+            ? $"There is no register '{ShellText.Escape(key)}' at that restore point."
             : "No such grain has stored anything at that restore point. The console's page of grains shows " +
                 "types and keys.");
 }

@@ -44,7 +44,7 @@ internal static class ExportSource
         return new(source, context.Printer.Note)
         {
             Refusal = refusal,
-            OpenPipe = source.Location == UserFiles.Standard ? OpenStandardInput : null,
+            OpenPipe = source.Location == UserFiles.Standard ? static () => OpenStandardInput("backup") : null,
         };
     }
 
@@ -61,7 +61,8 @@ internal static class ExportSource
     public static string? AtOption(CommandContext context, ExportHeader file) =>
         BackupInput.IsPlace(context.Get(Argument)) ? $"{At.Name} {BackupCatalog.Format(file.Began)}" : null;
 
-    private static Stream OpenStandardInput() => Descriptors.IsInherited(0) && Console.IsInputRedirected
+    public static Stream OpenStandardInput(string content) => Descriptors.IsInherited(0) && Console.IsInputRedirected
         ? Console.OpenStandardInput()
-        : throw CommandFailedException.Usage("Standard input is neither a pipe nor a file. Pipe the backup into it.");
+        : throw CommandFailedException.Usage(
+            $"Standard input is neither a pipe nor a file. Pipe the {content} into it.");
 }

@@ -14,7 +14,7 @@ internal static class SqlOutput
         foreach (var row in rows)
         {
             printer.Line(string.Join('\t', row.Select((value, column) =>
-                value is string key && columns[column] == "key" ? PrintedKey.Write(key) : TextOf(value))));
+                value is string key && IsKey(columns[column]) ? PrintedKey.Write(key) : TextOf(value))));
         }
     }
 
@@ -25,7 +25,8 @@ internal static class SqlOutput
         using var table = new SpooledTable(Array.ConvertAll(columns, ShellText.Escape), printer.Line);
         foreach (var row in rows)
         {
-            table.Add(Array.ConvertAll(row, CellOf));
+            table.Add([.. row.Select((value, column) =>
+                CellOf(value is string key && IsKey(columns[column]) ? PrintedKey.Reveal(key) : value))]);
         }
 
         table.Flush();
@@ -74,6 +75,9 @@ internal static class SqlOutput
             json.Reset(); // After a failure, the object of the error takes the place of what is not yet printed.
         }
     }
+
+    /// <summary>Other commands take these columns back.</summary>
+    private static bool IsKey(string column) => column is "key" or "grain_key";
 
     private static void Write(Utf8JsonWriter json, object? value)
     {

@@ -36,15 +36,8 @@ internal static class RestoredGrains
         }
 
         var types = await listTypes([.. declared.Select(static key => key.Type)]);
-        var deactivation = new Deactivation(registers);
-        var answers = new List<DeactivatedSilos>();
-        foreach (var some in types.Where(type => services.Contains(type.Service)).Chunk(UndoNotices.CountMax / 2))
-        {
-            answers.AddRange(await Task.WhenAll(some.Select(type => deactivation.RunAsync(type, stop))));
-        }
-
-        return answers is [] ? null : new(
-            answers.Min(static one => one.Confirmed), [.. answers.SelectMany(static one => one.Silent).Distinct()]);
+        types.RemoveWhere(type => !services.Contains(type.Service));
+        return types.Count == 0 ? null : await new Deactivation(registers).RunAsync(types, stop);
     }
 
     private static async Task<HashSet<SelectedGrain>> ListTypesAsync(

@@ -30,7 +30,7 @@ internal sealed class ForgetSearch(RegisterClient registers, GrainSelector named
     {
         var stored = new StoredGrains(registers);
         _services = await stored.ListServicesAsync(serviceId, stop);
-        await _evidence.ReadAsync(registers, Selector, _services, stop);
+        await _evidence.ReadAsync(registers, [Selector], _services, stop);
         await PreviewAsync(stop);
         if (!ListStored().Any())
         {

@@ -22,12 +22,16 @@ internal sealed record UndoFiles(IReadOnlyList<UndoFile> Files)
     /// <param name="stop">Stops waiting.</param>
     public static async Task AddAsync(RegisterClient registers, UndoPlan plan, string? path, CancellationToken stop)
     {
-        var grain = plan.Owner ?? plan.Changes.Select(static change => change.Owner).OfType<GrainOwner>()
-            .Select(static owner => new SelectedGrain(owner.Service, owner.Id.Type, owner.Id.Key)).FirstOrDefault();
-        if (path is not null && grain is not null)
+        // The grains of a list would push all other files out of the record, so their types stand for them.
+        var grains = plan.Owner is { } only ? [only]
+            : plan.Owners is [_, ..] ? plan.Owners.Select(static one => one with { Key = null }).Distinct()
+            : plan.Changes.Select(static change => change.Owner).OfType<GrainOwner>()
+                .Select(static owner => new SelectedGrain(owner.Service, owner.Id.Type, owner.Id.Key)).Take(1);
+        if (path is not null && grains.Any())
         {
-            var file = new UndoFile(ForgottenName.Of(grain), Environment.MachineName, path);
-            await In(registers).UpdateAsync(found => new([.. (found?.Files ?? []).TakeLast(CountMax - 1), file]), stop);
+            var files = grains.Select(grain => new UndoFile(ForgottenName.Of(grain), Environment.MachineName, path));
+            await In(registers).UpdateAsync(
+                found => new([.. (found?.Files ?? []).Concat(files).TakeLast(CountMax)]), stop);
         }
     }
 

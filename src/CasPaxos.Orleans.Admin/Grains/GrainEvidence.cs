@@ -10,11 +10,12 @@ internal sealed class GrainEvidence
 
     private readonly HashSet<(string Service, GrainType Type)> _withText = [];
     private readonly HashSet<(string Service, GrainType Type)> _withIntegers = [];
+    private readonly HashSet<GrainSelector> _withNamedGrain = [];
     private DeclaredKeys _declared = new([]);
     private bool _isRead;
 
     /// <summary>True if a type that the text spells has such a grain, so that similar types do not count.</summary>
-    public bool HasNamedGrain { get; private set; }
+    public bool HasNamedGrain(GrainSelector selector) => _withNamedGrain.Contains(selector);
 
     public KeyForm KindOf(string service, GrainType type) => _declared.KindOf(service, type) switch
     {
@@ -51,31 +52,36 @@ internal sealed class GrainEvidence
 
     /// <summary>Reads only once, so that the steps of one command cannot mean different grains.</summary>
     public async Task ReadAsync(
-        IRegisterClient registers, GrainSelector selector, List<StoredService> services, CancellationToken stop)
+        IRegisterClient registers, List<GrainSelector> selectors, List<StoredService> services, CancellationToken stop)
     {
         if (_isRead)
         {
             return;
         }
 
-        if (selector.HasNumber && registers.Find<RegisterClient>() is { } client)
+        if (selectors.Exists(static one => one.HasNumber) && registers.Find<RegisterClient>() is { } client)
         {
             Declare((await DeclaredKeys.In(client).ReadAsync(stop)).Value);
         }
 
-        foreach (var service in services)
+        var sampled = new HashSet<(string, GrainType)>();
+        foreach (var (selector, service) in from one in selectors from service in services select (one, service))
         {
             var grains = selector.ListCandidates(service.Id, service.Types)
                 .Where(grain => service.Types.Contains(grain.Type)).ToList();
             foreach (var type in grains.Select(static grain => grain.Type).Distinct()
-                .Where(type => selector.HasNumber && KindOf(service.Id, type) == KeyForm.Unknown))
+                .Where(type => selector.HasNumber && KindOf(service.Id, type) == KeyForm.Unknown)
+                .Where(type => sampled.Add((service.Id, type))))
             {
                 await SampleAsync(registers, GrainKeys.PrefixesOf(service, type), stop);
             }
 
             foreach (var grain in grains.DistinctBy(static grain => grain.Type).Count() > 1 ? grains : [])
             {
-                HasNamedGrain |= selector.Names(grain) && await HasDataAsync(registers, service, grain, stop);
+                if (selector.Names(grain) && await HasDataAsync(registers, service, grain, stop))
+                {
+                    _withNamedGrain.Add(selector);
+                }
             }
         }
 

@@ -56,19 +56,24 @@ internal sealed class GrainSelector
         [.. types.Select(type => GrainSpellings.Of(Clean(type), key, GrainNotation.Any)!)], isWholeType: key is "");
 
     /// <exception cref="AdminException">The text is no grain in this notation.</exception>
-    public static GrainSelector ReadGrain(string text, GrainNotation notation)
-    {
-        var bare = Unquote(text);
-        GrainSpellings[] readings =
-        [
-            .. Enumerable.Range(0, bare.Length)
-                .Where(i => bare[i] == '/' && i < bare.Length - 1 && Clean(bare[..i]) is not "")
-                .Select(i => GrainSpellings.Of(Clean(bare[..i]), bare[(i + 1)..], notation)).OfType<GrainSpellings>(),
-        ];
-        return readings.Length > 0 ? new(readings, isWholeType: false) : throw AdminException.Invalid(
+    public static GrainSelector ReadGrain(string text, GrainNotation notation) =>
+        TryRead(Split(text), notation) ?? throw AdminException.Invalid(
             $"--grain is '{ShellText.Escape(text)}', but must be a type, a slash and a key, such as ledger/1." +
             Explain(notation));
+
+    /// <summary>Returns a type and a key for each slash of a text.</summary>
+    public static IEnumerable<(string Type, string Key)> Split(string text)
+    {
+        var bare = Unquote(text);
+        return Enumerable.Range(0, bare.Length).Where(i => bare[i] == '/')
+            .Select(i => (bare[..i], PrintedKey.Read(bare[(i + 1)..])));
     }
+
+    /// <summary>Selects one grain that may have any of these names. Returns null if none is in the notation.</summary>
+    public static GrainSelector? TryRead(IEnumerable<(string Type, string Key)> names, GrainNotation notation) =>
+        names.Where(static name => name.Key is not "" && Clean(name.Type) is not "")
+            .Select(name => GrainSpellings.Of(Clean(name.Type), name.Key, notation)).OfType<GrainSpellings>().ToArray()
+            is [_, ..] readings ? new(readings, isWholeType: false) : null;
 
     /// <exception cref="AdminException">The text is no type in this notation.</exception>
     public static GrainSelector ReadType(string text, GrainNotation notation) =>
@@ -143,7 +148,7 @@ internal sealed class GrainSelector
         Evidence.KindOf(grain.Service, grain.Type) is KeyForm.Integer or KeyForm.Mixed ? 0 : grain.Type.AsSpan().Length;
 
     private IEnumerable<GrainSpellings> ReadingsOf(string service, GrainType type) => _readings
-        .Where(reading => Evidence.HasNamedGrain ? reading.Types.Contains(type) : reading.Fits(type))
+        .Where(reading => Evidence.HasNamedGrain(this) ? reading.Types.Contains(type) : reading.Fits(type))
         .Select(reading => reading.For(Evidence.KindOf(service, type)));
 
     private static string Clean(string text) => text.TrimStart('\uFEFF').Trim();

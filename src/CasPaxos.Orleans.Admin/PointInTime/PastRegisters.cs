@@ -62,7 +62,19 @@ internal static class PastRegisters
         IEnumerable<ExportLine> lines, long entriesMax, CancellationToken stop)
     {
         using var spool = new PartSpool(buckets: 1024);
-        var (roots, found) = (new List<ExportLine>(), new List<PastRegister>());
+        var found = new List<PastRegister>();
+        foreach (var line in Spool(lines, spool, stop))
+        {
+            found.Add(await ReadAsync(line, spool, entriesMax, stop));
+        }
+
+        return found;
+    }
+
+    /// <summary>Puts the parts into a spool, and returns the other lines that have something to show.</summary>
+    public static List<ExportLine> Spool(IEnumerable<ExportLine> lines, PartSpool spool, CancellationToken stop)
+    {
+        var roots = new List<ExportLine>();
         foreach (var line in lines)
         {
             stop.ThrowIfCancellationRequested();
@@ -73,18 +85,17 @@ internal static class PastRegisters
             }
         }
 
-        foreach (var line in roots)
-        {
-            found.Add(new PastRegister(
-                line.Key!,
-                GrainOwner.Of(line.Key!, line.Value ?? default),
-                line.Value is { } value
-                    ? await ReadAsync(spool, new RegisterKey(line.Key!), value, entriesMax, stop)
-                    : [$"(unreadable: {line.Unreadable})"]));
-        }
-
-        return found;
+        return roots;
     }
+
+    /// <summary>Reads one result of <see cref="Spool"/> whole.</summary>
+    public static async Task<PastRegister> ReadAsync(
+        ExportLine line, PartSpool spool, long entriesMax, CancellationToken stop) => new(
+        line.Key!,
+        GrainOwner.Of(line.Key!, line.Value ?? default),
+        line.Value is { } value
+            ? await ReadAsync(spool, new RegisterKey(line.Key!), value, entriesMax, stop)
+            : [$"(unreadable: {line.Unreadable})"]);
 
     private static async Task<List<string>> ReadAsync(
         PartSpool spool, RegisterKey key, ReadOnlyMemory<byte> value, long entriesMax, CancellationToken stop)

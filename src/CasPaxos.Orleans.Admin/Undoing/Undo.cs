@@ -10,9 +10,13 @@ namespace CasPaxos.Orleans.Admin;
 /// <param name="plan">Has selected the lines of the backup.</param>
 /// <param name="past">These lines, as a file.</param>
 /// <param name="survey">Of that file.</param>
-/// <param name="deactivate">Returns when the silos have deactivated a grain or a type, or have not answered.</param>
+/// <param name="deactivate">Returns when the silos have deactivated grains or a type, or have not answered.</param>
 internal sealed class Undo(
-    IRegisterClient registers, UndoPlan plan, Stream past, ExportSurvey survey, Func<SelectedGrain, Task> deactivate)
+    IRegisterClient registers,
+    UndoPlan plan,
+    Stream past,
+    ExportSurvey survey,
+    Func<List<SelectedGrain>, Task> deactivate)
 {
     private const int RefusalsMax = 20;
 
@@ -28,10 +32,10 @@ internal sealed class Undo(
     public async Task PlanAsync(bool applies, CancellationToken stop)
     {
         await CompareAsync(applies, stop); // Only an active grain collects confirmations.
-        if (applies && plan.Owner is { } owner)
+        if (applies && plan.Owners is [_, ..] owners)
         {
             // A grain may write its damaged state only as it deactivates. That must be before the undo, and not after.
-            await deactivate(owner);
+            await deactivate(owners);
             await plan.SurveyAsync(stop);
             await CompareAsync(applies, stop);
         }
@@ -52,7 +56,7 @@ internal sealed class Undo(
         }
 
         // A call may have activated a grain meanwhile. Also if nothing differs: an earlier run may have ended here.
-        await (plan.Owner is { } owner ? deactivate(owner) : Task.CompletedTask);
+        await (plan.Owners is [_, ..] owners ? deactivate(owners) : Task.CompletedTask);
     }
 
     private async Task CompareAsync(bool applies, CancellationToken stop)

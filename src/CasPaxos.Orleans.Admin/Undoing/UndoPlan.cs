@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using CasPaxos.Orleans.Moving;
 using CasPaxos.Orleans.PointInTime;
 using CasPaxos.Orleans.Storage;
@@ -12,13 +13,26 @@ namespace CasPaxos.Orleans.Admin;
 /// <param name="Owner">Its grain; null for none.</param>
 /// <param name="Now">Describes its present value; null if it has none.</param>
 /// <param name="Then">Describes its value in the backup; null if it had none.</param>
-internal sealed record UndoChange(UndoAction Action, string Key, GrainOwner? Owner, string? Now, string? Then);
+internal sealed record UndoChange(UndoAction Action, string Key, GrainOwner? Owner, string? Now, string? Then)
+{
+    /// <summary>The first members that differ; null unless both values are states that can be compared.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<MemberDifference>? Members { get; init; }
+
+    /// <summary>How many further members differ.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int MoreMembers { get; init; }
+}
 
 /// <summary>Compares the registers of a target with those in a backup. It changes nothing.</summary>
 internal sealed class UndoPlan(IRegisterClient registers, UndoTarget target)
 {
-    /// <summary>Longer values are shown only around their first difference. A whole grain type has many.</summary>
-    private const int CharsOfType = 160, CharsOfOne = 600;
+    /// <summary>Longer values are shown only around their first difference. A type or a list has many.</summary>
+    private const int CharsOfMany = 160, CharsOfOne = 600;
+
+    private const int MembersOfMany = 10, MembersOfOne = 100;
+    private const int ListingsMax = 16;
+    private const string Unreadable = "(unreadable in the backup)";
 
     private readonly HashSet<string> _doneMoves = [];
     private readonly HashSet<string> _withheld = [];
@@ -36,11 +50,14 @@ internal sealed class UndoPlan(IRegisterClient registers, UndoTarget target)
     /// <summary>The keys that differ from the backup, but belong to such grains.</summary>
     public IReadOnlySet<string> Withheld => _withheld;
 
-    /// <summary>The grain or the type that was found; null for none.</summary>
-    public SelectedGrain? Owner { get; private set; }
+    /// <summary>The grains or the type that were found. They have one service.</summary>
+    public List<SelectedGrain> Owners { get; private set; } = [];
+
+    /// <summary>The one grain or type that was found; null for none, and for a list.</summary>
+    public SelectedGrain? Owner => target.List is null ? Owners.FirstOrDefault() : null;
 
     /// <summary>Names the target for people.</summary>
-    public string Subject => ShellText.Escape(Owner?.ToString() ?? target.Key ?? "");
+    public string Subject => ShellText.Escape(target.List?.Name ?? Owner?.ToString() ?? target.Key ?? "");
 
     /// <summary>The moves of all services, as they are now.</summary>
     public List<MoveRecord> Moves { get; private set; } = [];
@@ -99,8 +116,9 @@ internal sealed class UndoPlan(IRegisterClient registers, UndoTarget target)
             Add(next.Key!, now: null, next, survey);
         }
 
-        Owner = target.Choose(applies);
-        if (Moves.Find(move => move.Stage == MoveStage.Prepared && move.Subject.Service == Owner?.Service) is { } early)
+        Owners = target.Choose(applies);
+        var service = Owners.FirstOrDefault()?.Service;
+        if (Moves.Find(move => move.Stage == MoveStage.Prepared && move.Subject.Service == service) is { } early)
         {
             throw AdminException.Refuse(
                 $"Silos still keep {early.Subject} in the source of a move, which the backup does not cover.");
@@ -119,19 +137,22 @@ internal sealed class UndoPlan(IRegisterClient registers, UndoTarget target)
 
     /// <summary>Describes a file with the present registers of the target.</summary>
     public UndoScope ToScope() => new(
-        Owner?.Service,
-        Owner?.Escaped,
+        Owners.FirstOrDefault()?.Service,
+        target.List?.Name ?? Owner?.Escaped,
         target.Key,
-        [.. Moves.Where(static move => move.Stage >= MoveStage.Done).Select(static move => move.Subject.Key.Text)]);
+        [.. Moves.Where(static move => move.Stage >= MoveStage.Done).Select(static move => move.Subject.Key.Text)])
+    {
+        Listed = target.List is null ? null : [.. Owners.Select(static grain => grain.Escaped)],
+    };
 
     /// <summary>Such a file does not show that the registers of any other grain were absent.</summary>
-    private bool Covers(UndoScope saved) => Owner is null
-        ? target.Key is null || target.Key == saved.Key
-        : Owner.Service == saved.Service
-            && $"{Owner.Escaped}/".StartsWith($"{saved.Grains}/", StringComparison.Ordinal);
+    private bool Covers(UndoScope saved) => (target.Key is null || target.Key == saved.Key)
+        && Owners.TrueForAll(owner => owner.Service == saved.Service && (saved.Listed?.Contains(owner.Escaped)
+            ?? $"{owner.Escaped}/".StartsWith($"{saved.Grains}/", StringComparison.Ordinal)));
 
-    private static (string?, string?) Excerpt(string? now, string? then, int chars)
+    private (string? Now, string? Then) Excerpt(string? now, string? then)
     {
+        var chars = target.IsBulk ? CharsOfMany : CharsOfOne;
         var start = Math.Max(0, (now ?? "").AsSpan().CommonPrefixLength(then) - (chars / 4));
         return (Cut(now), Cut(then));
 
@@ -174,37 +195,76 @@ internal sealed class UndoPlan(IRegisterClient registers, UndoTarget target)
             return;
         }
 
-        var texts = (Now: Summarize(now), Then: isUnknown ? "(unreadable in the backup)" : source ?? Summarize(then));
-        texts = Excerpt(texts.Now, texts.Then, target.Grains is { IsWholeType: true } ? CharsOfType : CharsOfOne);
-        Changes.Add(new UndoChange(action.Value, key, owner, texts.Now, texts.Then));
+        var change = new UndoChange(action.Value, key, owner, Now: null, isUnknown ? Unreadable : source);
+        Changes.Add(Describe(change, now, change.Then is null ? then : null));
+    }
+
+    private UndoChange Describe(UndoChange change, ReadOnlyMemory<byte>? now, ReadOnlyMemory<byte>? then)
+    {
+        var present = MemberDifferences.ReadState(change.Key, now);
+        var former = MemberDifferences.ReadState(change.Key, then);
+        var members = present is null || former is null ? null : MemberDifferences.Compare(present, former).ToList();
+
+        // If only names of types differ, or the serializer, then only the stored text shows that.
+        var texts = members is []
+            ? Excerpt(Summarize(now), Summarize(then))
+            : Excerpt(present?.GetRawText() ?? Summarize(now), change.Then ?? former?.GetRawText() ?? Summarize(then));
+        change = change with { Now = texts.Now, Then = texts.Then };
+        if (members is null or [] or [{ Path: "" }])
+        {
+            return change;
+        }
+
+        List<MemberDifference> shown =
+        [
+            .. from member in members.Take(target.IsBulk ? MembersOfMany : MembersOfOne)
+               let values = Excerpt(member.Now, member.Then)
+               select member with { Now = values.Now, Then = values.Then },
+        ];
+        return change with { Members = shown, MoreMembers = members.Count - shown.Count };
 
         string? Summarize(ReadOnlyMemory<byte>? value) =>
-            value is { } bytes ? PastRegisters.Summarize(key, bytes) : null;
+            value is { } bytes ? PastRegisters.Summarize(change.Key, bytes) : null;
     }
 
     /// <summary>Returns the target's present registers, in the order of their keys.</summary>
     public async IAsyncEnumerable<ListedRegister> ListAsync(
         [System.Runtime.CompilerServices.EnumeratorCancellation] CancellationToken stop)
     {
+        // A list needs thousands of short listings, so several begin at once.
+        foreach (var prefixes in ListDisjointPrefixes().Chunk(target.List is null ? 1 : ListingsMax))
+        {
+            var listings = Array.ConvertAll(prefixes, prefix => registers.ListAllAsync(
+                new ListQuery(prefix)
+                {
+                    WithValues = true,
+                    KeepsPacked = true, // A saved state may fit its register only if it is compressed.
+                    Through = target.Key is null ? null : new(prefix),
+                },
+                stop).GetAsyncEnumerator(stop));
+            var begun = await Task.WhenAll(listings.Select(static listing => listing.MoveNextAsync().AsTask()));
+            for (var i = 0; i < listings.Length; i++)
+            {
+                await using var listing = listings[i];
+                for (var hasMore = begun[i]; hasMore; hasMore = await listing.MoveNextAsync())
+                {
+                    if (target.Take(listing.Current.Key.Text, listing.Current.Value))
+                    {
+                        yield return listing.Current;
+                    }
+                }
+            }
+        }
+    }
+
+    private IEnumerable<string> ListDisjointPrefixes()
+    {
         string? covered = null;
         foreach (var prefix in target.ListPrefixes().OrderBy(static text => new RegisterKey(text)))
         {
-            if (covered is not null && prefix.StartsWith(covered, StringComparison.Ordinal))
+            if (covered is null || !prefix.StartsWith(covered, StringComparison.Ordinal))
             {
-                continue;
-            }
-
-            covered = prefix;
-            var query = new ListQuery(prefix)
-            {
-                WithValues = true,
-                KeepsPacked = true, // A saved state may fit its register only if it is compressed.
-                Through = target.Key is null ? null : new(prefix),
-            };
-            await foreach (var register in registers.ListAllAsync(query, stop)
-                .Where(one => target.Take(one.Key.Text, one.Value)))
-            {
-                yield return register;
+                yield return covered = prefix;
             }
         }
     }

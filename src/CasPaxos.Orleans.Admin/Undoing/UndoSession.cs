@@ -39,6 +39,8 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
     /// <summary>The keys that could not be restored.</summary>
     public List<string> Conflicts { get; } = [];
 
+    private string Subject => $"to undo {Plan.Subject}";
+
     /// <summary>Fills <see cref="Plan"/>, and changes no register.</summary>
     /// <param name="backup">The backup.</param>
     /// <param name="applies">False for a preview, which disturbs no grain.</param>
@@ -48,13 +50,19 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
     public async Task<ExportHeader> PlanAsync(BackupInput backup, bool applies, CancellationToken stop)
     {
         await Plan.SurveyAsync(stop);
+        if (target.List is { IsProven: false } list)
+        {
+            var record = await new MembershipChanges(registers, new MembershipOptions()).ReadAsync(stop);
+            list.IsProven = RestoreState.ListImports(record).Any(run => run.Subject == Subject);
+        }
+
         var request = backup.IsContinuous ? Request : null;
         backup.Repetition = request is null ? null : await Repetition.ReadAsync(registers, request, false, stop);
         _past = await backup.ReadAsync(registers.Configuration.ClusterId, SelectAsync, stop);
         _keys = backup.Keys; // What the backup protects must not lie open beside it.
         var survey = backup.Survey(_past, wants: null, stop);
         await ProtectErasuresAsync(survey.Header.Moment ?? survey.Header.Began, applies, stop);
-        _steps = new(registers, Plan, _past, survey, async grain => Silos = await deactivation.RunAsync(grain, stop))
+        _steps = new(registers, Plan, _past, survey, async some => Silos = await deactivation.RunAsync(some, stop))
         {
             Transactions = _transactions,
             Conflicts = Conflicts,
@@ -80,7 +88,7 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
             Amend = lines => lines.Where(line => !Plan.Withheld.Contains(line.Owner.Text)),
             Request = request,
             LeavesUnfinished = true, // The deletions follow.
-            Purpose = $"to undo {Plan.Subject} to {BackupCatalog.Format(survey.Header.Moment ?? survey.Header.Began)}",
+            Purpose = $"{Subject} to {BackupCatalog.Format(survey.Header.Moment ?? survey.Header.Began)}",
         };
         _importer = applies ? await FileImport.CheckSettledAsync(registers, _past, survey, options, stop) : null;
         return survey.Header;
@@ -152,8 +160,7 @@ internal sealed class UndoSession(RegisterClient registers, UndoTarget target, D
     /// <summary>Only an undo that names one grain or one key can mean to take an erasure back.</summary>
     private async Task ProtectErasuresAsync(DateTimeOffset moment, bool applies, CancellationToken stop)
     {
-        if (target.Grains is not { IsWholeType: true }
-            || (await ForgottenNames.In(registers).ReadAsync(stop)).Value is not { } forgotten)
+        if (!target.IsBulk || (await ForgottenNames.In(registers).ReadAsync(stop)).Value is not { } forgotten)
         {
             return;
         }

@@ -5,12 +5,15 @@ using CasPaxos.Roots;
 
 namespace CasPaxos.Orleans.Admin;
 
-/// <summary>The registers of what an operator has named for an undo: a grain, a grain type or one key.</summary>
-/// <param name="named">Null for a key.</param>
-/// <param name="serviceId">Null if the data must show it.</param>
-internal sealed class UndoTarget(GrainSelector? named, string? serviceId)
+/// <summary>The registers of what an operator has named for an undo: grains, a grain type or one key.</summary>
+internal sealed class UndoTarget
 {
-    private readonly Dictionary<(string, GrainType), (SelectedGrain Grain, GrainKeys? Keys)[]> _candidates = [];
+    private const int UnknownShownMax = 10;
+
+    private readonly string? _serviceId;
+
+    /// <summary>By the text of their grains, so that a long list does not slow each line of a backup.</summary>
+    private readonly Dictionary<(string, GrainType), ILookup<string, Candidate>> _candidates = [];
 
     /// <summary>Registers whose key and value may not show their grain.</summary>
     private readonly Dictionary<string, GrainOwner> _hashed = [];
@@ -18,11 +21,38 @@ internal sealed class UndoTarget(GrainSelector? named, string? serviceId)
     /// <summary>Hashed keys of large states, whose grain only their parts show.</summary>
     private readonly HashSet<string> _large = [];
 
-    private readonly HashSet<(SelectedGrain Grain, bool IsJournal)> _found = [];
+    private readonly HashSet<(GrainSelector By, SelectedGrain Grain, bool IsJournal)> _found = [];
     private readonly HashSet<string> _storages = [];
     private readonly GrainEvidence _evidence = new();
+    private readonly bool _hasNumber;
 
-    public GrainSelector? Grains => field ??= named?.With(_evidence);
+    /// <param name="named">One grain or type.</param>
+    /// <param name="serviceId">Null if the data must show it.</param>
+    public UndoTarget(GrainSelector named, string? serviceId)
+        : this([named], serviceId)
+    {
+    }
+
+    public UndoTarget(GrainList list, string? serviceId)
+        : this(list.Grains.ConvertAll(static grain => grain.Selector), serviceId) => List = list;
+
+    private UndoTarget(List<GrainSelector> named, string? serviceId)
+    {
+        Selectors = named.ConvertAll(selector => selector.With(_evidence));
+        _hasNumber = named.Exists(static selector => selector.HasNumber);
+        _serviceId = serviceId;
+    }
+
+    /// <summary>None for a key.</summary>
+    public List<GrainSelector> Selectors { get; }
+
+    /// <summary>Null for one grain, a type or a key.</summary>
+    public GrainList? List { get; }
+
+    public bool IsWholeType => Selectors is [{ IsWholeType: true }];
+
+    /// <summary>True for a type or a list.</summary>
+    public bool IsBulk => IsWholeType || List is not null;
 
     /// <summary>Null for grains.</summary>
     public string? Key { get; private init; }
@@ -34,14 +64,14 @@ internal sealed class UndoTarget(GrainSelector? named, string? serviceId)
         SystemKeys.Contains(new RegisterKey(key)) || StoredKinds.Of(key).IsOfProcesses
             ? throw AdminException.Invalid(
                 $"'{ShellText.Escape(key)}' describes the cluster or a running process, and cannot be undone.")
-            : new(named: null, serviceId: null) { Key = key };
+            : new(new List<GrainSelector>(), serviceId: null) { Key = key };
 
     /// <summary>Learns from the cluster where the grains have their registers, and whose the hashed keys are.</summary>
     public async Task SurveyAsync(IRegisterClient registers, CancellationToken stop)
     {
         var stored = new StoredGrains(registers);
-        Services = Grains is null ? [] : await stored.ListServicesAsync(serviceId, stop);
-        await (Grains is null ? Task.CompletedTask : _evidence.ReadAsync(registers, Grains, Services, stop));
+        Services = Key is not null ? [] : await stored.ListServicesAsync(_serviceId, stop);
+        await _evidence.ReadAsync(registers, Selectors, Services, stop);
         foreach (var service in Services)
         {
             await foreach (var (register, owner) in stored.ListHashedAsync(service, stop)
@@ -77,9 +107,9 @@ internal sealed class UndoTarget(GrainSelector? named, string? serviceId)
     /// <summary>True for a register of any grain that may be meant. That grain counts as found from now on.</summary>
     public bool Take(string key, ReadOnlyMemory<byte> value)
     {
-        if (Grains is null || FindOwner(key, value) is not { } owner)
+        if (Key is not null || FindOwner(key, value) is not { } owner)
         {
-            if (Grains is not null && Root.IsRoot(value.Span) && GrainStateKey.IsHashed(key))
+            if (Key is null && Root.IsRoot(value.Span) && GrainStateKey.IsHashed(key))
             {
                 _large.Add(key);
             }
@@ -93,13 +123,13 @@ internal sealed class UndoTarget(GrainSelector? named, string? serviceId)
             _storages.Add(storage);
         }
 
-        if (Grains.HasNumber)
+        if (_hasNumber)
         {
             _evidence.Observe(owner);
         }
 
         var matches = Match(key, owner).ToList();
-        _found.UnionWith(matches.Select(grain => (grain, owner.Kind is JournalKind)));
+        _found.UnionWith(matches.Select(match => (match.By, match.Grain, owner.Kind is JournalKind)));
         return matches.Count > 0;
     }
 
@@ -136,41 +166,98 @@ internal sealed class UndoTarget(GrainSelector? named, string? serviceId)
         }
     }
 
-    /// <summary>Returns the one grain or type that was found; see <see cref="GrainSelector.Choose"/>.</summary>
-    public SelectedGrain? Choose(bool changes) => Grains?.Choose(_found, changes);
-
-    private IEnumerable<SelectedGrain> ListCandidates(StoredService service) =>
-        Grains!.ListCandidates(service.Id, service.Types.Union(_found.Select(static one => one.Grain.Type)));
-
-    private IEnumerable<SelectedGrain> Match(string key, GrainOwner owner)
+    /// <summary>Returns the grains or the type that were found; see <see cref="GrainSelector.Choose"/>.</summary>
+    /// <exception cref="AdminException">A name is not clear, or a grain of a list is unknown.</exception>
+    public List<SelectedGrain> Choose(bool changes)
     {
-        foreach (var type in owner.ListPossibleTypes().Where(_ => (serviceId ?? owner.Service) == owner.Service))
+        var found = _found.ToLookup(static one => one.By, static one => (one.Grain, one.IsJournal));
+        if (List is null)
         {
-            foreach (var (grain, keys) in FindCandidates(owner.Service, type))
+            return [.. Selectors.Select(one => one.Choose(found[one], changes)).OfType<SelectedGrain>()];
+        }
+
+        var chosen = Selectors.Zip(List.Grains, (one, listed) => (Listed: listed, Grain: Choose(one, listed))).ToList();
+        if (chosen is [({ IsHeader: true } header, not null), ..])
+        {
+            throw AdminException.Invalid(
+                $"Nothing was changed. {header.Place} may be a header, or the grain {ShellText.Escape(header.Text)}. " +
+                "Begin the list with the header grain_key.");
+        }
+
+        chosen.RemoveAll(static one => one.Listed.IsHeader);
+        if (!List.IsProven && chosen.FindAll(static one => one.Grain is null) is [_, ..] unknown)
+        {
+            var lines = unknown.Take(UnknownShownMax).Select(static one =>
+                $"{one.Listed.Place}: '{ShellText.Escape(one.Listed.Text)}' has stored nothing.\n");
+            throw new AdminException(
+                AdminFailure.NotFound,
+                $"Nothing was changed. Unknown grains in the list: {unknown.Count:N0}.\n{string.Concat(lines)}" +
+                $"Correct or remove them. {(Services is [] ? "" : StoredGrains.DescribeTypes(Services))}".TrimEnd());
+        }
+
+        List<SelectedGrain> grains = [.. chosen.Select(static one => one.Grain).OfType<SelectedGrain>().Distinct()];
+        return grains.TrueForAll(grain => grain.Service == grains[0].Service) ? grains
+            : throw AdminException.Invalid("The list has grains of several services. Undo each service by itself.");
+
+        // A preview refuses the same, because it cannot advise an exact name for each grain.
+        SelectedGrain? Choose(GrainSelector selector, GrainEntry listed)
+        {
+            try
             {
-                if (keys is null || (owner.IsState ? owner.Id == keys.Grain : keys.KindOf(key) == owner.Kind))
+                return selector.Choose(found[selector], changes: true);
+            }
+            catch (AdminException unclear)
+            {
+                throw AdminException.Invalid($"{listed.Place}: {unclear.Message}");
+            }
+        }
+    }
+
+    private IEnumerable<SelectedGrain> ListCandidates(StoredService service)
+    {
+        var types = service.Types.Union(_found.Select(static one => one.Grain.Type)).ToList();
+        return Selectors.SelectMany(selector => selector.ListCandidates(service.Id, types));
+    }
+
+    private IEnumerable<Candidate> Match(string key, GrainOwner owner)
+    {
+        // A key with a hash may lack the end of its grain's name.
+        var isNamed = !IsWholeType && (owner.IsState || !key.Contains('#', StringComparison.Ordinal));
+        foreach (var type in owner.ListPossibleTypes().Where(_ => (_serviceId ?? owner.Service) == owner.Service))
+        {
+            var all = FindCandidates(owner, type);
+            foreach (var candidate in isNamed ? all[owner.Grain] : all.SelectMany(static same => same))
+            {
+                if (candidate.Keys is not { } keys
+                    || (owner.IsState ? owner.Id == keys.Grain : keys.KindOf(key) == owner.Kind))
                 {
-                    yield return grain;
+                    yield return candidate;
                 }
             }
 
             // The journals of the type eu/customer are not those of the type eu.
-            if (Grains!.IsWholeType && Services.Exists(service => service.Types.Contains(type)))
+            if (IsWholeType && Services.Exists(service => service.Types.Contains(type)))
             {
                 yield break;
             }
         }
     }
 
-    private (SelectedGrain Grain, GrainKeys? Keys)[] FindCandidates(string service, GrainType type)
+    private ILookup<string, Candidate> FindCandidates(GrainOwner owner, GrainType type)
     {
-        if (_candidates.TryGetValue((service, type), out var known))
+        if (_candidates.TryGetValue((owner.Service, type), out var known))
         {
             return known;
         }
 
-        var found = Grains!.ListCandidates(service, type)
-            .Select(grain => (grain, grain.Key is null ? null : new GrainKeys(service, grain.Id))).ToArray();
-        return found.Length == 0 ? [] : _candidates[(service, type)] = found;
+        var found = Selectors.SelectMany(
+                selector => selector.ListCandidates(owner.Service, type),
+                static (by, grain) => new Candidate(by, grain, grain.Key is null ? null : new(grain.Service, grain.Id)))
+            .ToLookup(static one => $"{one.Grain}");
+
+        // Each slash in the key of a journal makes another possible type, and these would fill the memory.
+        return found.Count == 0 && type != owner.Id.Type ? found : _candidates[(owner.Service, type)] = found;
     }
+
+    private sealed record Candidate(GrainSelector By, SelectedGrain Grain, GrainKeys? Keys);
 }

@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Rehearsing;
 using CasPaxos.Orleans.Service;
@@ -134,7 +135,8 @@ internal sealed partial class UndoWatch : ILifecycleParticipant<ISiloLifecycle>
         // The name of a journal does not show at which slash its type ends.
         var mayBeLongerType = notice.Key?.Contains('/', StringComparison.Ordinal) == true;
         var grains = _services.GetRequiredService<LocalActivations>().All
-            .Where(one => one.GrainId.Type == type
+            .Where(one => notice.Only is { } hashes ? hashes.Contains(Deactivation.HashOf(one.GrainId))
+                : one.GrainId.Type == type
                 ? notice.Key is null || $"{one.GrainId.Key}" == notice.Key
                 : mayBeLongerType && $"{one.GrainId}" == $"{notice.Type}/{notice.Key}").ToList();
         grains.ForEach(static one => one.Deactivate(Reason));

@@ -51,7 +51,7 @@ public sealed class GrainSelectorTests
             target.Take(key, default);
         }
 
-        Assert.Equal(meant, await NameAsync(() => Task.FromResult(target.Choose(changes: true))));
+        Assert.Equal(meant, await NameAsync(() => Task.FromResult(target.Choose(true).SingleOrDefault())));
         Assert.Equal(meant, await NameAsync(async () =>
             (await new ForgetSearch(_registers, selector, null).FindAsync(deletes: true, default)).Grain));
     }

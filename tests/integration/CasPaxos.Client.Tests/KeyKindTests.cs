@@ -103,7 +103,7 @@ public sealed class KeyKindTests
 
         target.Take($"{StoredKinds.Journals.Prefix}shop/Default/order/{key}", default);
 
-        Assert.Equal(GrainId.Create("order", key), target.Choose(changes: true)?.Id);
+        Assert.Equal(GrainId.Create("order", key), target.Choose(changes: true).Single().Id);
     }
 
     [Fact]
@@ -200,7 +200,7 @@ public sealed class KeyKindTests
         await target.SurveyAsync(_registers, default);
         var taken = await _registers.ListAllAsync("grains/").Where(one => target.Take(one.Key.Text, default))
             .Select(static one => GrainOwner.Of(one.Key.Text, default)!.Id).ToListAsync();
-        var grain = target.Choose(changes: true);
+        var grain = target.Choose(changes: true).SingleOrDefault();
         Assert.All(taken, id => Assert.Equal(grain!.Id, id));
         return grain;
     });

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using CasPaxos.Orleans.Admin;
 using CasPaxos.Testing;
 
 namespace CasPaxos.Client.Tests;
@@ -31,6 +32,7 @@ public sealed class PrintedTextTests(PostgresFixture postgres)
             var printed = PrintedKey.Write(key);
 
             Assert.Equal(key, PrintedKey.Read(printed));
+            Assert.Equal(key, PrintedKey.Read(PrintedKey.Reveal(key)));
             Assert.DoesNotContain(printed, char.IsControl);
             Assert.InRange(PrintedKey.Read(key).Length, 0, key.Length);
         }

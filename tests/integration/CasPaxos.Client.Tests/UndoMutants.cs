@@ -15,24 +15,30 @@ internal static class UndoMutants
         new(
             "undo-by-prefix",
             "An undo takes every register that its listings return for the grain's.",
-            new Patch(Plan, "target.Take(one.Key.Text, one.Value)", "target.Take(one.Key.Text, one.Value) | true")),
+            new Patch(Plan, "listing.Current.Value)", "listing.Current.Value) | true")),
         new(
             "undo-takes-longer-keys",
             "An undo of ledger/1 also takes ledger/10.",
+            new Patch(Target, "isNamed ? all", "false ? all"),
             new Patch(Target, "owner.Id == keys.Grain", "owner.Grain.StartsWith(keys.Grain.ToString())")),
         new(
             "undo-decodes-keys",
             "Grains are compared as decoded text, so the byte FF is taken for the text %FF.",
+            new Patch(Target, "isNamed ? all", "false ? all"),
             new Patch(
                 Target,
                 "owner.Id == keys.Grain",
                 "Uri.UnescapeDataString(GrainStateKey.Escape(owner.Id.Key.AsSpan())) == " +
                     "Uri.UnescapeDataString(GrainStateKey.Escape(keys.Grain.Key.AsSpan()))")),
         new(
+            "undo-takes-first-of-list",
+            "An undo of a list looks for later registers only of its first grain.",
+            new Patch(Target, "return Selectors.SelectMany(", "return Selectors.Take(1).SelectMany(")),
+        new(
             "undo-ignores-service",
             "An undo takes the same grain of another service too.",
-            new Patch(Target, "(serviceId ?? owner.Service) == owner.Service", "true"),
-            new Patch(Target, "Choose(_found,", "Choose(_found.Take(1),")),
+            new Patch(Target, "(_serviceId ?? owner.Service) == owner.Service", "true"),
+            new Patch(Target, "one.Choose(found[one],", "one.Choose(found[one].Take(1),")),
         new(
             "undo-misses-other-storages",
             "An undo looks only below the default key prefix for later states.",
@@ -60,11 +66,11 @@ internal static class UndoMutants
         new(
             "undo-plans-before-deactivation",
             "An undo misses what a grain writes as it deactivates.",
-            new Patch(Steps, "applies && plan.Owner is", "false && plan.Owner is")),
+            new Patch(Steps, "applies && plan.Owners is", "false && plan.Owners is")),
         new(
             "undo-leaves-grains-active",
             "A grain that was activated during the undo keeps its former state.",
-            new Patch(Steps, "? deactivate(owner) : Task.CompletedTask", "? Task.CompletedTask : Task.CompletedTask")),
+            new Patch(Steps, "? deactivate(owners) : Task.CompletedTask", "? Task.CompletedTask : Task.CompletedTask")),
         new(
             "undo-deletes-blindly",
             "A deletion that arrives late removes a state that was written after the undo.",

@@ -11,6 +11,8 @@ namespace CasPaxos.Console.Tests;
 internal sealed class OperatedApplication(
     TestScope scope, PostgresTestCluster postgres, TestSilo silo, HttpClient browser) : IAsyncDisposable
 {
+    private static readonly string Program = Path.Combine(AppContext.BaseDirectory, "caspaxos-cli.dll");
+
     public PostgresTestCluster Postgres => postgres;
 
     public TestSilo Silo => silo;
@@ -43,19 +45,25 @@ internal sealed class OperatedApplication(
         return answer.StatusCode;
     }
 
-    public async Task<string> RunAsync(int exitCode, params string[] arguments)
+    public Task<string> RunAsync(int exitCode, params string[] arguments) =>
+        RunProcessAsync(exitCode, ["dotnet", "exec", Program, .. arguments, "--timeout", "60"]);
+
+    /// <summary>Runs a line of bash, which knows the command <c>caspaxos</c>.</summary>
+    public Task<string> RunInShellAsync(int exitCode, string line) => RunProcessAsync(
+        exitCode, ["bash", "-c", $$"""caspaxos() { dotnet exec "$0" "$@" --timeout 60; }; {{line}}""", Program]);
+
+    public ValueTask DisposeAsync() => scope.DisposeAsync();
+
+    private async Task<string> RunProcessAsync(int exitCode, string[] words)
     {
-        var program = Path.Combine(AppContext.BaseDirectory, "caspaxos-cli.dll");
         await using var command = new LoggedProcess(
             scope.PathOf($"{Guid.NewGuid()}.log"),
-            ["dotnet", "exec", program, .. arguments, "--timeout", "60"],
+            words,
             new Dictionary<string, string> { ["CASPAXOS_DIRECT"] = string.Join('|', postgres.ConnectionStrings) });
         command.Start();
         Assert.True(await command.WaitForExitAsync() == exitCode, command.ReadLog());
         return command.ReadLog();
     }
-
-    public ValueTask DisposeAsync() => scope.DisposeAsync();
 }
 
 /// <summary>

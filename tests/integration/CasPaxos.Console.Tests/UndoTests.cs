@@ -36,7 +36,7 @@ public sealed class UndoTests : IDisposable
         var applied = await app.RunAsync(0, [.. undo, "--apply", "--save", _folder.PathOf()]);
 
         Assert.Equal((before, neighbour), (await one.DescribeAsync(), await ten.DescribeAsync()));
-        Assert.Matches("change\tledger/1, state last\n  now: .*wrong.*\n  then: .*<b>right", preview);
+        Assert.Matches("change\tledger/1, state last\n  \\[0]: now \"wrong\", then \"<b>right", preview);
         Assert.All(
             ["change\tledger/1, events", "delete\tledger/1, state note", "create\tledger/1, reminder <b>right</b>",
                 "delete\tledger/1, reminder wrong", "a large value of 2,000,", "Nothing was changed"],
@@ -104,6 +104,38 @@ public sealed class UndoTests : IDisposable
         var takeBack = Regex.Match(undone, "To take this back: caspaxos (.*) --timeout 60").Groups[1].Value;
         await app.RunAsync(0, [.. takeBack.Split(' '), "--save", _folder.PathOf()]);
         Assert.Equal("wrong", await lazy.GetAsync());
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task An_undo_takes_the_grains_of_a_query_from_a_pipe_and_one_file_takes_it_back()
+    {
+        await using var app = await StartAsync();
+        var grains = Array.ConvertAll(["10", "ada ", "later", "ada", "A"], id => app.Client.GetGrain<ILazyGrain>(id));
+        await Task.WhenAll(grains.Except([grains[2]]).Select(grain => grain.SetAsync("right", writes: true)));
+        var undo = $"caspaxos undo {Place} --at {await BackUpAsync(app)} --save {_folder.PathOf()}";
+        await Task.WhenAll(grains.Select((grain, i) => grain.SetAsync(i < 3 ? "wrong" : "unwritten", writes: i < 3)));
+        const string Query = "caspaxos sql \"select grain_type, grain_key from states where state ->> 0 = 'wrong'\"";
+        var list = _folder.PathOf("list");
+
+        await app.RunInShellAsync(3, $"true | {undo} --grain-type lazy --grains - --apply");
+        var preview = await app.RunInShellAsync(0, $"{Query} --json | {undo} --grains -");
+        var named = await app.RunInShellAsync(0, $"{undo} --grain lazy/10 --grain lazy/later --exact");
+        var applied = await app.RunInShellAsync(0, $"{Query} | tee {list} | {undo} --grains - --apply");
+        var repeated = await app.RunInShellAsync(0, $"{undo} --grains {list} --apply");
+
+        Assert.Contains("2 changed, 0 created, 1 deleted", preview);
+        Assert.Contains("1 changed, 0 created, 1 deleted", named);
+        Assert.Contains("0 changed, 0 created, 0 deleted, 2 unchanged", repeated);
+        Assert.Equal(("right", "right"), (await grains[0].GetAsync(), await grains[1].GetAsync()));
+
+        // A deactivation would have made the others write.
+        Assert.DoesNotContain("unwritten", await app.RunAsync(0, "sql", "select state from states"));
+        Assert.Single(Directory.GetFiles(_folder.PathOf(), "caspaxos-undo-*"));
+        Assert.Contains("The undo file", await app.RunAsync(0, "forget", "--grain", "lazy/ada"));
+        var takeBack = Regex.Match(applied, "To take this back: (.*) --timeout 60").Groups[1].Value;
+        await app.RunInShellAsync(0, $"{takeBack} --save {_folder.PathOf()}");
+        Assert.Equal(["wrong", "wrong", "wrong"], await Task.WhenAll(grains[..3].Select(grain => grain.GetAsync())));
     }
 
     public void Dispose() => _folder.Dispose();

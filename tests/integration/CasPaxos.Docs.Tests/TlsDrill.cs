@@ -109,6 +109,7 @@ internal sealed class TlsDrill(PageShell shell) : IDrill
         var point = (await AwaitRestorePointAsync()).UtcDateTime.AddMilliseconds(1);
         RestorePoint = point.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
         await RunAsync($"caspaxos put {Ledger} $'\\1\\1 a mistake'");
+        await RunAsync("""printf '\1\0{"Total":0}' | caspaxos put grains/shop/order/7/order --stdin""");
         await AwaitRestorePointAsync();
     }
 

@@ -31,10 +31,18 @@ internal enum ExportKind
 
 /// <summary>What a file of the kind <see cref="ExportKind.Undo"/> covers.</summary>
 /// <param name="Service">The service of the grains; null for a key.</param>
-/// <param name="Grains">A type, or a type and a key, escaped as in the key of a state; null for a key.</param>
+/// <param name="Grains">
+/// A type, or a type and a key, escaped as in the key of a state; null for a key. A list has its name here, which fits
+/// no grain, so release 0.8 refuses the file.
+/// </param>
 /// <param name="Key">One register; null for grains.</param>
 /// <param name="DoneMoves">The keys of the moves from other storages that were done at that time.</param>
-internal sealed record UndoScope(string? Service, string? Grains, string? Key, IReadOnlyList<string> DoneMoves);
+internal sealed record UndoScope(string? Service, string? Grains, string? Key, IReadOnlyList<string> DoneMoves)
+{
+    /// <summary>The escaped grains of a list; null for any other target.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public HashSet<string>? Listed { get; init; }
+}
 
 /// <summary>Repeats what the name of a file in a continuous backup says, so that a swapped file is noticed.</summary>
 internal sealed record ChainLink(string Id, string? Parent);

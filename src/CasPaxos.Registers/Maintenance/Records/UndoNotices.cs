@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace CasPaxos.Registers.Maintenance;
 
 /// <summary>Asks all silos to deactivate grains whose stored data an operator replaces or deletes.</summary>
@@ -6,7 +8,15 @@ namespace CasPaxos.Registers.Maintenance;
 /// <param name="Type">Their type.</param>
 /// <param name="Key">The key of the grain; null for all of the type.</param>
 /// <param name="Done">The addresses of the silos that have done it.</param>
-internal sealed record UndoNotice(Guid Id, string Service, string Type, string? Key, IReadOnlyList<string> Done);
+internal sealed record UndoNotice(Guid Id, string Service, string Type, string? Key, IReadOnlyList<string> Done)
+{
+    /// <summary>
+    /// Narrows a whole type to the grains whose ids have these hashes, which keep the notice small. Release 0.8 ignores
+    /// and drops them, so that more grains are deactivated, and never fewer.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public HashSet<uint>? Only { get; init; }
+}
 
 /// <summary>The answers to an <see cref="UndoNotice"/>.</summary>
 /// <param name="Confirmed">How many silos have deactivated the grains.</param>

@@ -11,8 +11,8 @@ using CasPaxos.Simulation.Logs;
 namespace CasPaxos.Client.Tests.Undoing;
 
 /// <summary>
-/// One seed (rule 50). After a backup, many grains are damaged. An operator undoes one grain or one type, and repeats
-/// the command while messages are lost or late. Meanwhile calls activate the grains. At last the grains write again.
+/// One seed (rule 50). After a backup, many grains are damaged. An operator undoes a grain, a list or a type, and
+/// repeats the command while messages are lost or late. Meanwhile calls activate the grains. At last they write again.
 /// </summary>
 internal sealed class UndoRun
 {
@@ -22,6 +22,7 @@ internal sealed class UndoRun
     private readonly Process _client;
     private readonly UndoWorld _world;
     private readonly GrainSelector _grains;
+    private readonly GrainList? _list;
     private readonly string _service;
     private readonly List<Place> _meant;
     private readonly List<ExportLine> _backup = [];
@@ -42,8 +43,19 @@ internal sealed class UndoRun
         var key = _random.Chance(0.3) ? null : _random.Pick<string>(UndoWorld.Keys);
         var grain = UndoWorld.GrainOf(type, key ?? "");
         (_service, _grains) = (service, key is null ? GrainSelector.Of(grain.Type) : GrainSelector.Of(grain));
-        _meant = _world.Places.FindAll(place =>
-            place.Service == service && place.Grain.Type == grain.Type && (key is null || place.Grain == grain));
+        List<GrainId> listed = [grain];
+        if (key is not null && seed % 3 == 0)
+        {
+            listed.AddRange(Enumerable.Range(0, 3).Select(_ =>
+                UndoWorld.GrainOf(_random.Pick<string>(UndoWorld.Types), _random.Pick<string>(UndoWorld.Keys))));
+            _list = new(listed.Select(static (one, line) => new GrainEntry(GrainSelector.Of(one), $"{line}", "")))
+            {
+                IsProven = true,
+            };
+        }
+
+        _meant = _world.Places.FindAll(place => place.Service == service
+            && (key is null ? place.Grain.Type == grain.Type : listed.Contains(place.Grain)));
     }
 
     /// <summary>Runs a seed. Mutants call this by reflection, so it returns only built-in types.</summary>
@@ -131,7 +143,8 @@ internal sealed class UndoRun
 
     private async Task UndoAsync()
     {
-        var (plan, pace) = (new UndoPlan(_client, new UndoTarget(_grains, _service)), new Pace(_client.Time));
+        var target = _list is null ? new UndoTarget(_grains, _service) : new UndoTarget(_list, _service);
+        var (plan, pace) = (new UndoPlan(_client, target), new Pace(_client.Time));
         var header = new ExportHeader(1, ExportKind.Backup, Guid.Empty, DateTimeOffset.UnixEpoch, "", 0);
         await plan.SurveyAsync(default);
         var lines = plan.Select(_backup).ToList();
@@ -142,9 +155,9 @@ internal sealed class UndoRun
         var options = new ImportOptions("a test", []) { Overwrite = true };
         var import = new RegisterImport(_client, options, isOwn: true, survey.Logs, _random.NextGuid);
         await undo.PlanAsync(applies: true, default);
-        if (plan.Owner is null && _counts.Repeats > 0)
+        foreach (var place in _active.Keys.Where(place => _counts.Repeats > 0 && !Has(plan.Owners, place)).ToList())
         {
-            _active.Clear(); // A known limit: the failed run has deleted all that would show the grain.
+            _active.Remove(place); // A known limit: the failed run has deleted all that would show the grain.
         }
 
         Activate(isDirty: false);
@@ -165,9 +178,12 @@ internal sealed class UndoRun
         }
     }
 
-    private Task DeactivateAsync(SelectedGrain owner)
+    private static bool Has(List<SelectedGrain> owners, Place place) => owners.Exists(
+        owner => owner.Key is null ? owner.Type == place.Grain.Type : $"{owner.Id}" == $"{place.Grain}");
+
+    private Task DeactivateAsync(List<SelectedGrain> owners)
     {
-        foreach (var (place, (read, isDirty)) in _active.Where(one => one.Key.Grain.Type == owner.Type).ToList())
+        foreach (var (place, (read, isDirty)) in _active.Where(one => Has(owners, one.Key)).ToList())
         {
             var value = _world.NewValue(place);
             _ = !isDirty ? null : _store.Execute(
