@@ -1,4 +1,5 @@
 using CasPaxos.Orleans.Access;
+using CasPaxos.Orleans.Admin;
 using CasPaxos.Orleans.Validation;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -18,6 +19,8 @@ internal sealed class Visit(HttpContext context)
     /// <summary>The last segment of the path.</summary>
     public string Page { get; } = context.Request.RouteValues[PageParameter] as string ?? "";
 
+    public string Route => $"{context.Request.Method} {Page}";
+
     /// <summary>The path of the console, without a slash at its end.</summary>
     public string Root =>
         $"{context.Request.PathBase + new PathString(context.Request.Path.Value!.TrimEnd('/')[..^Page.Length])}"
@@ -33,6 +36,9 @@ internal sealed class Visit(HttpContext context)
     /// <summary>The secret that each form must send, against cross-site request forgery.</summary>
     public string? Proof { get; set; }
 
+    /// <summary>The pages of the navigation that the caller may open.</summary>
+    public IReadOnlyList<TabPage> Tabs { get; set; } = [];
+
     public bool IsAdmin => Caller.May(AccessRights.Admin);
 
     public bool IsPost => HttpMethods.IsPost(context.Request.Method);
@@ -40,14 +46,15 @@ internal sealed class Visit(HttpContext context)
     public CancellationToken Aborted => context.RequestAborted;
 
     /// <summary>Keys travel in addresses, because forms change line breaks. Only a typed one is in the form.</summary>
-    public RegisterKey Key => new(Query("key") is [_, ..] key ? key : Field("key"));
+    public RegisterKey Key => new(Query("key") is [_, ..] key ? key : PrintedKey.Read(Field("key")));
 
     /// <summary>Returns a prefix, or the widest part of it that the caller may read.</summary>
     public string FindReadable(string prefix) => Caller.Grants.Select(static grant => grant.Prefix).Append(prefix)
         .Where(part => part.StartsWith(prefix, StringComparison.Ordinal) && Caller.May(AccessRights.Read, part))
         .MinBy(static part => part.Length) ?? prefix;
 
-    public string Query(string name) => context.Request.Query[name].FirstOrDefault() ?? "";
+    /// <summary>Takes a name also in the quoted form that pages show.</summary>
+    public string Query(string name) => PrintedKey.Read(context.Request.Query[name].FirstOrDefault() ?? "");
 
     public string Field(string name) =>
         (_form[name].FirstOrDefault() ?? "").Replace("\r\n", "\n", StringComparison.Ordinal);

@@ -12,14 +12,21 @@ namespace CasPaxos.Orleans.Web;
 [InterpolatedStringHandler]
 internal sealed class Html(int literalLength, int formattedCount)
 {
+    /// <summary>Stands for a carriage return.</summary>
+    public const string ShownReturn = "<CR>";
+
     private readonly StringBuilder _markup = new(literalLength + (8 * formattedCount));
 
     /// <summary>Makes markup where the compiler would otherwise make a string.</summary>
     public static Html H(Html markup) => markup;
 
-    /// <summary>True for characters that are invisible or reverse the text. Pages show them as escapes.</summary>
-    public static bool IsHidden(char letter) => letter is not ('\n' or '\t')
-        && char.GetUnicodeCategory(letter) is UnicodeCategory.Control or UnicodeCategory.Format;
+    /// <summary>Encodes the text of a field. Its form sends it back, so hidden characters must stay.</summary>
+    public static Html Verbatim(string text)
+    {
+        var encoded = new Html(text.Length, formattedCount: 0);
+        encoded._markup.Append(WebUtility.HtmlEncode(text));
+        return encoded;
+    }
 
     public void AppendLiteral([System.Diagnostics.CodeAnalysis.ConstantExpected] string literal) =>
         _markup.Append(literal);
@@ -34,6 +41,14 @@ internal sealed class Html(int literalLength, int formattedCount)
 
     public override string ToString() => _markup.ToString();
 
+    /// <summary>
+    /// True for characters that are invisible or reverse the text. Pages show them as escapes. The two joiners do not
+    /// count, because ordinary emoji and Persian words have them.
+    /// </summary>
+    private static bool IsHidden(char letter) => letter is not ('\n' or '\t' or '\u200C' or '\u200D')
+        && char.GetUnicodeCategory(letter) is UnicodeCategory.Control or UnicodeCategory.Format;
+
     private StringBuilder AppendText(string text) => _markup.Append(WebUtility.HtmlEncode(!text.Any(IsHidden) ? text
-        : string.Concat(text.Select(static letter => IsHidden(letter) ? $"\\u{(int)letter:x4}" : $"{letter}"))));
+        : string.Concat(text.Select(static letter =>
+            letter == '\r' ? ShownReturn : IsHidden(letter) ? $"\\u{(int)letter:x4}" : $"{letter}"))));
 }

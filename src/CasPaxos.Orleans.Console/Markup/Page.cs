@@ -6,9 +6,6 @@ namespace CasPaxos.Orleans.Web;
 /// <summary>The frame around every page.</summary>
 internal sealed record Page(Visit Visit, string Title, Html Body, int Status = StatusCodes.Status200OK) : IResult
 {
-    private static readonly string[] Sections =
-        ["Cluster", "Registers", "Grains", "Coordination", "Streams", "Operation"];
-
     /// <summary>The entry of the navigation to which the page belongs.</summary>
     public string Section { get; init; } = Title;
 
@@ -20,7 +17,8 @@ internal sealed record Page(Visit Visit, string Title, Html Body, int Status = S
 
     public Task ExecuteAsync(HttpContext httpContext)
     {
-        var links = Sections.Select(name => Parts.Tab(name, name.ToLowerInvariant(), name == Section));
+        var links = Visit.Tabs.DistinctBy(static tab => tab.Section)
+            .Select(tab => Parts.Tab(tab.Section, tab.Page, tab.Section == Section));
         var user = Visit.Proof is null ? null : Parts.Form(Visit, "sign-out", H($"""
             <span>{Visit.Caller.Name}{(Visit.IsAdmin ? "" : " (read-only)")}</span>
             <button class="plain">Sign out</button>

@@ -1,3 +1,5 @@
+using System.Diagnostics.CodeAnalysis;
+using CasPaxos.Orleans.Admin;
 using static CasPaxos.Orleans.Web.Html;
 
 namespace CasPaxos.Orleans.Web;
@@ -8,13 +10,23 @@ internal static class Parts
     /// <summary>Returns the address of a page. Empty parameters are left out.</summary>
     public static string Url(string page, params (string Name, object? Value)[] query) => (page + '?' + string.Join(
         '&',
-        from one in query where $"{one.Value}" is not "" select $"{one.Name}={Uri.EscapeDataString($"{one.Value}")}"))
+        from one in query
+        let text = $"{one.Value}"
+        where text is not ""
+        select $"{one.Name}={Uri.EscapeDataString(PrintedKey.IsQuoted(text) ? PrintedKey.Write(text) : text)}"))
         .TrimEnd('?');
 
     public static Html Link(object text, string url) => H($"""<a href="{url}">{text}</a>""");
 
     public static Html KeyLink(RegisterKey key, string? text = null) =>
-        Link(string.IsNullOrWhiteSpace(text ??= key.Text) ? $"'{text}'" : text, Url("register", ("key", key)));
+        Link(Name(text ?? key.Text), Url("register", ("key", key)));
+
+    /// <summary>Writes a key, an id or another name so that it looks like no other.</summary>
+    [return: NotNullIfNotNull(nameof(text))]
+    public static string? Name(string? text) => text is null ? null : text is "" ? "''" : PrintedKey.Reveal(text);
+
+    /// <summary>Names the register of a page.</summary>
+    public static Html KeyLine(string key) => H($"""<p class="key">{Code(Name(key))}</p>""");
 
     public static Html Tab(string text, string url, bool isCurrent) =>
         isCurrent ? H($"""<a href="{url}" aria-current="page">{text}</a>""") : Link(text, url);
@@ -28,17 +40,25 @@ internal static class Parts
         text is null ? null : H($"""<p class="notice {Tone(isGood, works)}" role="status">{text}</p>""");
 
     /// <summary>The message of an exception, without the name of a parameter, which users do not know.</summary>
-    public static string Sentence(Exception failure) => failure.Message.Replace(
+    public static string Sentence(Exception failure) => FailureText.Of(failure).Replace(
         $" (Parameter '{(failure as ArgumentException)?.ParamName}')", "", StringComparison.Ordinal);
 
     /// <summary>Green, red, or amber for what has a problem and still works.</summary>
     public static string Tone(bool isGood, bool works = false) => isGood ? "good" : works ? "degraded" : "bad";
 
-    public static Html Input(string label, string name, object? value = null) =>
-        H($"""<label>{label} <input name="{name}" value="{value}" spellcheck="false" autocapitalize="off"></label>""");
+    /// <summary>A field of a form that changes something. After a mistake, it has what was typed.</summary>
+    public static Html Input(Visit visit, string label, string name) => Input(label, name, visit.Field(name));
+
+    /// <summary>A field for <see cref="Visit.Query"/>. The name is quoted if a line cannot hold or show it.</summary>
+    public static Html SearchInput(string label, string name, string value) =>
+        Input(label, name, PrintedKey.Reveal(value));
+
+    public static Html Checkbox(string label, string name, bool isChecked) => H($"""
+        <label class="check"><input type="checkbox" name="{name}" {(isChecked ? "checked" : "")}> {label}</label>
+        """);
 
     public static Html Hidden(string name, object? value) =>
-        H($"""<input type="hidden" name="{name}" value="{value}">""");
+        H($"""<input type="hidden" name="{name}" value="{Verbatim($"{value}")}">""");
 
     /// <summary>A form that changes something. It is multipart, because escapes would triple a large value.</summary>
     public static Html Form(Visit visit, string url, Html content) => H($"""
@@ -79,4 +99,8 @@ internal static class Parts
             {(next is not null ? Link("Next page", Url(visit.Page, [.. others, (parameter, next)])) : null)}</p>
             """);
     }
+
+    private static Html Input(string label, string name, string value) => H($"""
+        <label>{label} <input name="{name}" value="{Verbatim(value)}" spellcheck="false" autocapitalize="off"></label>
+        """);
 }

@@ -12,7 +12,6 @@ internal static class ValueView
 {
     private const int CharactersMax = 64 * 1024;
     private const int HexBytesMax = 8 * 1024;
-    private const int Context = 300;
 
     private static readonly JsonSerializerOptions Indented = new()
     {
@@ -30,33 +29,17 @@ internal static class ValueView
         [
             ("Grain state", grainState is { } key ? TryState(key, value) : null),
             ("JSON", isText && isSmall && TryIndent(value) is { } json ? Block(Cut(json)) : null),
-            ("Text", isText ? Block(Cut(Encoding.UTF8.GetString(value.Span))) : null),
+            ("Text", isText ? Block(Cut(EditedValue.HideCrlf(Encoding.UTF8.GetString(value.Span))[0])) : null),
             ("Hex", Block(Hex(value.Span), "hex")),
         ];
         return [.. from view in views where view.Content is not null select (view.Name, view.Content!)];
     }
 
-    /// <summary>Marks what lies between the common beginning and the common end of two texts, as whole words.</summary>
-    public static Html Diff(string before, string after)
-    {
-        var head = before.AsSpan().CommonPrefixLength(after);
-        var tail =
-            before[head..].Reverse().Zip(after[head..].Reverse()).TakeWhile(pair => pair.First == pair.Second).Count();
-        head -= before[..head].Reverse().Take(Context).TakeWhile(IsInWord).Count();
-        tail -= before[^tail..].Take(Context).TakeWhile(IsInWord).Count();
-        var leading = head > Context ? $"…{before[(head - Context)..head]}" : before[..head];
-        var trailing = tail > Context ? $"{before[^tail..][..Context]}…" : before[^tail..];
-        return Block(before == after ? "The value is unchanged."
-            : H($"{leading}<del>{Cut(before[head..^tail])}</del><ins>{Cut(after[head..^tail])}</ins>{trailing}"));
+    public static Html Block(object content, string style = "text", string label = "Value") =>
+        H($"""<pre class="{style}" role="region" aria-label="{label}" tabindex="0"><code>{content}</code></pre>""");
 
-        static bool IsInWord(char letter) => char.IsLetterOrDigit(letter) || char.IsSurrogate(letter);
-    }
-
-    private static Html Block(object content, string style = "text") =>
-        H($"""<pre class="{style}" role="region" aria-label="Value" tabindex="0"><code>{content}</code></pre>""");
-
-    private static string Cut(string text) => text.Length <= CharactersMax ? text
-        : $"{text[..CharactersMax]}\n… and {text.Length - CharactersMax:N0} more characters";
+    public static string Cut(string text, int charactersMax = CharactersMax) => text.Length <= charactersMax ? text
+        : $"{text[..charactersMax]}\n… and {text.Length - charactersMax:N0} more characters";
 
     private static string Hex(ReadOnlySpan<byte> value) =>
         string.Concat(value[..Math.Min(value.Length, HexBytesMax)].ToArray().Chunk(16).Select(static (line, i) =>

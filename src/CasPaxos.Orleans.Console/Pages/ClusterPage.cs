@@ -165,11 +165,11 @@ internal sealed class ClusterPage(ClusterMonitor monitor, IRegisterCluster membe
         </div>
         """);
 
-    private static Html ChangeForm(Visit visit) => H($"""
+    public static Html ChangeForm(Visit visit) => H($"""
         <h2>Change the members</h2><div class="card">{Form(visit, "change", H($"""
-            {Input("Replica that leaves", "remove")}{Input("Address of an empty store that joins", "add")}
-            {Input("Reason", "reason")}{Input("Registers a second", "rate")}
-            <label class="check"><input type="checkbox" name="degraded"> Even if another replica is down</label>
+            {Input(visit, "Replica that leaves", "remove")}{Input(visit, "Address of an empty store that joins", "add")}
+            {Input(visit, "Reason", "reason")}{Input(visit, "Registers a second", "rate")}
+            {Checkbox("Even if another replica is down", "degraded", visit.Field("degraded") is not "")}
             <button>Dry run</button>
             """))}</div>
         """);

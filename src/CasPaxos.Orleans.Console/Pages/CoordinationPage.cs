@@ -13,16 +13,20 @@ internal sealed class CoordinationPage(VisitorRegisters registers)
 {
     private const int NamesMax = 8;
 
+    public static Html FilterForm(Visit visit) => H($"""
+        <form action="coordination" class="card">
+        {SearchInput("Name begins with", "name", PrefixIn(visit)[CoordinationKeys.Locks.Length..])}
+        <button>Filter</button></form>
+        """);
+
     public async Task<IResult> ShowAsync(Visit visit)
     {
-        var prefix = visit.FindReadable(CoordinationKeys.Locks + visit.Query("name"));
-        var locks = await registers.ListAsync(visit, prefix, visit.Query("after"), withValues: true);
+        var locks = await registers.ListAsync(visit, PrefixIn(visit), visit.Query("after"), withValues: true);
         var sessions = visit.FindReadable(CoordinationKeys.Sessions) is var own && registers.MayRead(visit, own)
             ? await registers.ListAsync(visit, own, visit.Query("session"), withValues: true)
             : null;
         var body = H($"""
-            <form action="coordination" class="card">
-            {Input("Name begins with", "name", prefix[CoordinationKeys.Locks.Length..])}<button>Filter</button></form>
+            {FilterForm(visit)}
             <div id="locks" data-live>{Table(
                 "Locks and elections",
                 ["Name", "Kind", "Holders", "Token or term", "Waiters, in order"],
@@ -31,6 +35,8 @@ internal sealed class CoordinationPage(VisitorRegisters registers)
             """);
         return new Page(visit, "Coordination", body) { Refresh = (visit.Address, 2000) };
     }
+
+    private static string PrefixIn(Visit visit) => visit.FindReadable(CoordinationKeys.Locks + visit.Query("name"));
 
     private static object?[] DescribeLock(ListedRegister stored)
     {
@@ -55,7 +61,7 @@ internal sealed class CoordinationPage(VisitorRegisters registers)
 
     private static string? Names(LockEntry[] entries) => entries is [] ? null
         : string.Join(", ", entries.Take(NamesMax).Select(
-            static entry => entry.Value is null ? entry.Owner : $"{entry.Value} ({entry.Owner})"))
+            static entry => entry.Value is null ? Name(entry.Owner) : $"{Name(entry.Value)} ({Name(entry.Owner)})"))
             + (entries.Length > NamesMax ? $" and {entries.Length - NamesMax} more" : "");
 
     private static Html Sessions(Visit visit, RegisterPage page) => H($"""
@@ -65,7 +71,7 @@ internal sealed class CoordinationPage(VisitorRegisters registers)
             from one in page.Registers
             let record = SessionRecord.TryRead(new Snapshot(one.ETag, one.Value))
             let id = KeyLink(one.Key, one.Key.Text[CoordinationKeys.Sessions.Length..])
-            select new object?[] { id, record?.Owner, record?.Duration, one.ETag.Version, record?.Lock })}
+            select new object?[] { id, Name(record?.Owner), record?.Duration, one.ETag.Version, Name(record?.Lock) })}
         {Pager(visit, page, "session")}
         """);
 }

@@ -1,6 +1,7 @@
 using CasPaxos.Coordination;
 using CasPaxos.Orleans.Access;
 using CasPaxos.Orleans.Coordinating;
+using CasPaxos.Registers;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Roots;
 using CasPaxos.Roots;
@@ -13,12 +14,15 @@ namespace CasPaxos.Orleans.Web.Pages;
 /// <summary>One register: its value, and for admins its copy at each slot.</summary>
 internal sealed class DetailPage(
     VisitorRegisters registers,
+    LogView logs,
+    IRegisterClient client,
     Coordinator coordinator,
     ClientWatches watches,
     AuditLog audit,
     IEnumerable<ReservedPrefix> storages)
 {
     private const int OperationsMax = 16;
+    private const int EntriesMax = 20;
 
     /// <summary>Ballots can change without a new value, so a live page is also updated after this time.</summary>
     private static readonly TimeSpan FollowTime = TimeSpan.FromSeconds(3);
@@ -46,7 +50,7 @@ internal sealed class DetailPage(
         var copies = visit.IsAdmin ? await Inspection.TakeAsync(registers.Client, visit.Key, visit.Aborted) : null;
         var body = H($"""
             {(isPassing ? H($"<div data-passing>{notice}</div>") : notice)}
-            <p class="key">{Code(visit.Key)}</p><div id="register" data-live>
+            {KeyLine(visit.Key.Text)}<div id="register" data-live>
             <div>{(read is null ? NotAgreed(visit) : await ValueAsync(visit, read))}</div>
             {(copies is null ? null : Copies(visit, copies))}</div>
             """);
@@ -100,6 +104,12 @@ internal sealed class DetailPage(
                 .DescribeAsync(new(visit.Key, state.ETag) { Value = state.Payload }, visit.Aborted)
             : null;
         var views = ValueView.Of(value, isState ? visit.Key : null);
+        if (RootImport.IsLog(state.Payload))
+        {
+            var entries = await logs.ShowAsync(client, visit.Key, state.Payload, EntriesMax, visit.Aborted);
+            views.Insert(0, (LogView.TitleOf(visit.Key), entries));
+        }
+
         var shown = views.FirstOrDefault(view => view.Name == visit.Query("view"), views[0]);
         var tabs = views.Select(view => Tab(view.Name, Url("register", key, ("view", view.Name)), view == shown));
         return H($"""

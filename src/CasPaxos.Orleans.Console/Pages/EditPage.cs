@@ -14,7 +14,7 @@ namespace CasPaxos.Orleans.Web.Pages;
 internal sealed class EditPage(VisitorRegisters registers, DetailPage detail)
 {
     private const string Changed =
-        "Somebody has changed the register, so nothing was saved. Below, your value is compared with theirs.";
+        "Somebody has changed the register, so nothing was saved. Add their change to your text, or save over it.";
 
     private const string ChangedBefore =
         "The register has changed since this edit began. Review compares your text with its present value.";
@@ -35,9 +35,8 @@ internal sealed class EditPage(VisitorRegisters registers, DetailPage detail)
         }
 
         var value = ExpiryMark.SkipHead(state.Payload); // With its head, an edited state would show its former ETag.
-        var isText = IsText(value);
         var notice = Notice(state.ETag == Expected(visit) ? null : ChangedBefore, isGood: false);
-        return Edit(visit, Format(value, isText), isText, notice);
+        return Edit(visit, value, notice);
     }
 
     /// <summary>Returns from a review to the editor.</summary>
@@ -50,17 +49,9 @@ internal sealed class EditPage(VisitorRegisters registers, DetailPage detail)
     public async Task<IResult> ReviewAsync(Visit visit)
     {
         registers.DemandWrite(visit, visit.Key);
-        try
-        {
-            var value = ReadValue(visit);
-            registers.Client.Catalog.Validate(new Change.Put(value));
-            return Review(visit, await registers.ReadAsync(visit), value);
-        }
-        catch (Exception failure) when (failure is ArgumentException or FormatException or RegisterException)
-        {
-            var notice = Notice(Sentence(failure), isGood: false);
-            return Edit(visit, visit.Field("value"), visit.Field("base64") is "", notice);
-        }
+        var value = ReadValue(visit);
+        registers.Client.Catalog.Validate(new Change.Put(value));
+        return Review(visit, await registers.ReadAsync(visit), value);
     }
 
     public async Task<IResult> SaveAsync(Visit visit)
@@ -109,63 +100,81 @@ internal sealed class EditPage(VisitorRegisters registers, DetailPage detail)
         isGood: outcome is Outcome.Applied)!;
 
     /// <summary>Shows what a value would change, above the form that sends it with the ETag of that state.</summary>
-    public static Html Confirmation(Visit visit, string page, Snapshot state, byte[] value, Html buttons)
-    {
-        var isText = IsText(state.Payload) && IsText(value);
-        return H($"""
-            {Facts(
-                ("Expected ETag", Code(state.ETag)),
-                ("Size", $"{state.Payload.Length:N0} → {value.Length:N0} bytes"))}
-            {ValueView.Diff(Format(state.Payload, isText), Format(value, isText))}
-            {Form(visit, UrlOf(page, visit, state.ETag), H($"""
-                {Hidden("value", Convert.ToBase64String(value))}{Hidden("base64", "on")}{buttons}
-                """))}
-            """);
-    }
+    public static Html Confirmation(Visit visit, string page, Snapshot state, byte[] value, Html buttons) => H($"""
+        {Compare(state, value)}{Form(visit, UrlOf(page, visit, state.ETag), H($"""
+            {Hidden("value", Convert.ToBase64String(value))}{Hidden("base64", "on")}{buttons}
+            """))}
+        """);
 
     public static Page Frame(Visit visit, string title, Html content) =>
-        new(visit, title, H($"""<p class="key">{Code(visit.Key)}</p>{content}""")) { Section = "Registers" };
+        new(visit, title, H($"{KeyLine(visit.Key.Text)}{content}")) { Section = "Registers" };
 
-    public static byte[] ReadValue(Visit visit) => visit.Field("base64") is ""
-        ? Encoding.UTF8.GetBytes(visit.Field("value"))
-        : Convert.FromBase64String(visit.Field("value"));
+    public static byte[] ReadValue(Visit visit) => EditedValue.In(visit).ToBytes();
 
     public static ETag Expected(Visit visit) => ETag.TryParse(visit.Query("etag"), out var etag) ? etag
         : throw new ArgumentException($"'{visit.Query("etag")}' is not an ETag. Open the register again.");
 
-    private static Page Edit(Visit visit, byte[] value, Html? notice) =>
-        Edit(visit, Format(value, IsText(value)), IsText(value), notice);
+    /// <summary>The editor with what a request has sent, however wrong that is.</summary>
+    public static Html SentForm(Visit visit) =>
+        H($"{KeyLine(visit.Query("key"))}{Editor(visit, EditedValue.In(visit))}");
 
-    /// <summary>The text begins with a line break of its own, because browsers drop the first one.</summary>
-    private static Page Edit(Visit visit, string value, bool isText, Html? notice) => Frame(visit, "Edit", H($"""
-        {notice}{Form(visit, UrlOf("review", visit, Expected(visit)), H($"""
-            <label class="wide">Value <textarea name="value" rows="16" spellcheck="false">
-            {value}</textarea></label>
-            <label class="check"><input type="checkbox" name="base64" {(isText ? "" : "checked")}>
-            This is base64</label><button>Review</button>{KeyLink(visit.Key, "Cancel")}
-            """))}
-        """));
+    private static Page Edit(Visit visit, ReadOnlyMemory<byte> value, Html? notice) =>
+        Frame(visit, "Edit", H($"{notice}{Editor(visit, EditedValue.Of(value))}"));
 
-    /// <summary>After a conflict, the editor keeps the former ETag, because its text lacks the other change.</summary>
+    private static Html Editor(Visit visit, EditedValue value, Html? otherButton = null) => Form(
+        visit,
+        Url("review", ("key", visit.Query("key")), ("etag", visit.Query("etag"))),
+        H($"""
+            {value.ToFields()}<button>Review</button>{otherButton}
+            {Link("Cancel", Url("register", ("key", visit.Query("key"))))}
+            """));
+
     private static Page Review(Visit visit, Snapshot state, byte[] value)
     {
-        var isConflict = state.ETag != Expected(visit);
+        if (state.ETag != Expected(visit))
+        {
+            return Conflict(visit, state, value);
+        }
+
         var buttons = H($"""
-            <button>{(isConflict ? "Save over their change" : "Save")}</button>
-            <button formaction="{UrlOf("edit", visit, Expected(visit))}">Edit again</button>
+            <button>Save</button><button formaction="{UrlOf("edit", visit, state.ETag)}">Edit again</button>
             {KeyLink(visit.Key, "Cancel")}
             """);
-        return Frame(visit, "Review", H($"""
-            {Notice(isConflict ? Changed : null, isGood: false)}{Confirmation(visit, "save", state, value, buttons)}
+        return Frame(visit, "Review", Confirmation(visit, "save", state, value, buttons));
+    }
+
+    /// <summary>The editor keeps the former ETag, because its text may still lack the other change.</summary>
+    private static Page Conflict(Visit visit, Snapshot state, byte[] value)
+    {
+        var save = H($"""<button formaction="{UrlOf("save", visit, state.ETag)}">Save over their change</button>""");
+        var stored = ExpiryMark.SkipHead(state.Payload);
+
+        // Text is copied from here, so it has no escapes.
+        var theirs = !state.Exists ? H($"<p>They have deleted it.</p>")
+            : EditedValue.IsText(stored)
+                ? ValueView.Block(Verbatim(ValueView.Cut(Encoding.UTF8.GetString(stored.Span))))
+            : ValueView.Of(stored, grainState: null)[0].Content;
+        return Frame(visit, "Conflict", H($"""
+            {Notice(Changed, isGood: false)}<h2>From their value to yours</h2>{Compare(state, value)}
+            {Editor(visit, EditedValue.Of(value), save)}<h2>Their value</h2>{theirs}
             """));
     }
 
-    /// <summary>True if a text area returns the value unchanged.</summary>
-    private static bool IsText(ReadOnlyMemory<byte> value) =>
-        System.Text.Unicode.Utf8.IsValid(value.Span) && !Encoding.UTF8.GetString(value.Span).Any(IsHidden);
+    private static Html Compare(Snapshot state, byte[] value)
+    {
+        var stored = ExpiryMark.SkipHead(state.Payload);
+        var isText = EditedValue.IsText(stored) && EditedValue.IsText(value);
+        var texts = EditedValue.HideCrlf(Format(stored), Format(value));
+        return H($"""
+            {Facts(
+                ("Expected ETag", Code(state.ETag)),
+                ("Size", $"{stored.Length:N0} → {value.Length:N0} bytes"))}
+            {DiffView.Of(texts[0], texts[1])}
+            """);
 
-    private static string Format(ReadOnlyMemory<byte> value, bool asText) =>
-        asText ? Encoding.UTF8.GetString(value.Span) : Convert.ToBase64String(value.Span);
+        string Format(ReadOnlyMemory<byte> bytes) =>
+            isText ? Encoding.UTF8.GetString(bytes.Span) : Convert.ToBase64String(bytes.Span);
+    }
 
     private static string UrlOf(string page, Visit visit, ETag seen) => Url(page, ("key", visit.Key), ("etag", seen));
 }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
@@ -23,40 +24,53 @@ internal sealed class GrainsPage(
     IOptions<ClusterOptions> cluster,
     IServiceProvider services)
 {
-    private static readonly string[] Tabs = ["Grains", "Reminders", "Membership"];
     private static readonly string[] StateHeads = ["Type", "Id", "State", "Version", "Expires"];
 
     public static IEnumerable<string> PrefixesOf(IEnumerable<ReservedPrefix> storages) =>
         storages.Select(static one => one.Text).DefaultIfEmpty(ReservedKeys.Grains).Distinct();
 
+    public static Html SearchForm(Visit visit) => H($"""
+        <form action="{visit.Page}" class="card">{SearchInput("Grain type or class", "type", visit.Query("type"))}
+        {SearchInput("Id: string, Guid or integer", "id", visit.Query("id"))}<button>Find</button></form>
+        <p class="hint">An id alone is looked for in all types. Orleans stores integers in hexadecimal digits.</p>
+        """);
+
     public async Task<IResult> ShowStatesAsync(Visit visit)
     {
-        var (type, id, parts) = (visit.Query("type"), visit.Query("id"), new List<Html?>());
+        var (type, id, parts) = (visit.Query("type").Trim(), visit.Query("id"), new List<Html?>());
         var service = cluster.Value.ServiceId;
-        var search = type is "" ? null : await GrainSearch.RunAsync(visit, service, services);
+        var readable =
+            PrefixesOf(storages).Where(prefix => registers.MayRead(visit, visit.FindReadable(prefix))).ToList();
+        if (readable is [])
+        {
+            registers.DemandRead(visit, PrefixesOf(storages).First());
+        }
+
+        var search = type is "" && id is "" ? null : await GrainSearch.RunAsync(visit, service, services);
         if (search is { IsPartial: true })
         {
             parts.Add(Notice("The search took too long. Generic types and very long ids may be missing.", false));
         }
 
-        foreach (var storage in PrefixesOf(storages).Select(static prefix => prefix[..^1]))
+        foreach (var storage in readable.Select(static prefix => prefix[..^1]))
         {
-            parts.Add(await (search is null
-                ? ListTypesAsync(visit, GrainStateKey.PrefixOf(storage, service))
-                : ListStatesAsync(visit, storage, search)));
+            var all = GrainStateKey.PrefixOf(storage, service);
+            parts.Add(search is not null ? await ListStatesAsync(visit, storage, search)
+                : registers.MayRead(visit, all) ? await ListTypesAsync(visit, all)
+                : null);
         }
 
         parts.Add(await new JournaledGrains(registers, client, service).ShowAsync(visit, search));
         var past = backup.IsOn && visit.IsAdmin && type is not "" && id is not "" ? HistoryPage.Form(visit) : null;
-        return Frame(visit, "Grains", H($"{Search(visit)}{parts}{past}"));
+        return Frame(visit, "Grains", H($"{SearchForm(visit)}{parts}{past}"));
     }
 
     public async Task<IResult> ShowRemindersAsync(Visit visit)
     {
         var (keys, type, id) = (new ReminderKeys(cluster.Value.ServiceId), visit.Query("type"), visit.Query("id"));
-        if (type is "" != id is "")
+        if (type is not "" && id is "")
         {
-            throw new ArgumentException("Reminders are stored by grain. Give both its type and its id, or neither.");
+            throw new ArgumentException("Reminders are stored by grain. Add an id, or leave the type out.");
         }
 
         var prefixes = id is "" ? [keys.Prefix]
@@ -65,7 +79,7 @@ internal sealed class GrainsPage(
         var page = await ListAsync(visit, prefixes, withValues: true);
         var table =
             Table("Stored reminders", ["Grain", "Name", "First due", "Period"], page.Registers.Select(Describe));
-        return Frame(visit, "Reminders", H($"{Search(visit)}{table}{Pager(visit, page)}"));
+        return Frame(visit, "Reminders", H($"{SearchForm(visit)}{table}{Pager(visit, page)}"));
     }
 
     public async Task<IResult> ShowMembershipAsync(Visit visit)
@@ -91,7 +105,7 @@ internal sealed class GrainsPage(
     {
         var (types, after) = await registers.ListFoldersAsync(visit, service, visit.Query("after"));
         var links = types.Select(type => Uri.UnescapeDataString(type[..^1]) is [_, ..] name
-            ? Link(name, Url("grains", ("type", name)))
+            ? Link(Name(name), Url("grains", ("type", name)))
             : Link("States with very long names", Url("registers", ("prefix", service + type))));
         return H($"""
             {Table($"Types in {service}", ["Grain type"], links.Select(static object?[] (link) => [link]))}
@@ -117,12 +131,12 @@ internal sealed class GrainsPage(
         ];
         var due = await Task.WhenAll(states.Select(one => times.DescribeAsync(one.Register, visit.Aborted)));
         var heads = StateHeads[..^(due.Any(static text => text is not null) ? 0 : 1)];
-        var rows = states.Zip(due, (one, time) => Describe(one.Register, one.Owner, time)[..heads.Length]);
+        var rows = states.Zip(due, (one, time) => Describe(one.Register, one.Owner, time, search)[..heads.Length]);
         var title = $"States in {GrainStateKey.PrefixOf(storage, cluster.Value.ServiceId)}";
         return H($"{Table(title, heads, rows)}{Pager(visit, page)}");
     }
 
-    private static object?[] Describe(ListedRegister state, GrainOwner? owner, string? due)
+    private static object?[] Describe(ListedRegister state, GrainOwner? owner, string? due, GrainSearch search)
     {
         if (owner is null)
         {
@@ -130,14 +144,18 @@ internal sealed class GrainsPage(
         }
 
         var id = Utf8.IsValid(owner.Id.Key.AsSpan()) ? owner.Key : GrainStateKey.Escape(owner.Id.Key.AsSpan());
-        var grain = Link(id, Url("grains", ("type", owner.Type), ("id", id)));
-        return [owner.Type, grain, KeyLink(state.Key, owner.Name), state.ETag.Version, due];
+        var url = Url("grains", ("type", owner.Type), ("id", search.AsTyped(owner.Id.Type, id)));
+        var grain = Link(Name(search.Describe(owner.Id.Type, id)), url);
+        return [Name(owner.Type), grain, KeyLink(state.Key, owner.Name), state.ETag.Version, due];
     }
 
     private async Task<RegisterPage> ListAsync(Visit visit, IEnumerable<string> prefixes, bool withValues)
     {
-        var pages = await Task.WhenAll(
-            prefixes.Distinct().Select(prefix => registers.ListAsync(visit, prefix, visit.Query("after"), withValues)));
+        // A text may also mean grains beyond the visitor's rights. It is refused only if it means no others.
+        var wanted = prefixes.Distinct().ToList();
+        var allowed = wanted.FindAll(prefix => registers.MayRead(visit, prefix));
+        var pages = await Task.WhenAll((allowed is [] ? wanted : allowed)
+            .Select(prefix => registers.ListAsync(visit, prefix, visit.Query("after"), withValues)));
 
         // The next page begins after one key for all prefixes, so this one must end there.
         var next = pages.Min(static page => page.Next);
@@ -152,7 +170,7 @@ internal sealed class GrainsPage(
         try
         {
             var one = Registers.Maintenance.Documents.Read<Reminder>(stored.Value.Span);
-            return [one.Grain, KeyLink(stored.Key, one.Name), $"{one.StartAt:u}", one.Period];
+            return [Name(one.Grain), KeyLink(stored.Key, one.Name), $"{one.StartAt:u}", one.Period];
         }
         catch (JsonException)
         {
@@ -160,15 +178,13 @@ internal sealed class GrainsPage(
         }
     }
 
-    private static Html Search(Visit visit) => H($"""
-        <form action="{visit.Page}" class="card">{Input("Grain type or class", "type", visit.Query("type"))}
-        {Input("Id: string, Guid or integer", "id", visit.Query("id"))}<button>Find</button></form>
-        <p class="hint">The tables show ids as Orleans writes them: integers are hexadecimal.</p>
-        """);
-
     private static Page Frame(Visit visit, string title, Html content)
     {
-        var tabs = Tabs.Select(name => Tab(name is "Grains" ? "States" : name, name.ToLowerInvariant(), name == title));
+        var tabs =
+            from tab in visit.Tabs
+            where tab.Section is "Grains"
+            let name = tab.Page is "grains" ? "States" : CultureInfo.InvariantCulture.TextInfo.ToTitleCase(tab.Page)
+            select Tab(name, tab.Page, tab.Page == visit.Page);
         var body = H($"""<nav aria-label="Data of Orleans">{tabs}</nav>{content}""");
         return new(visit, title, body) { Section = "Grains" };
     }

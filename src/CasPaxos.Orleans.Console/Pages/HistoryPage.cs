@@ -15,7 +15,11 @@ namespace CasPaxos.Orleans.Web.Pages;
 
 /// <summary>Shows what a grain had stored at an earlier time, from the continuous backup. It changes nothing.</summary>
 internal sealed class HistoryPage(
-    VisitorRegisters registers, ContinuousSettings backup, IOptions<ClusterOptions> cluster, IServiceProvider services)
+    VisitorRegisters registers,
+    LogView logs,
+    ContinuousSettings backup,
+    IOptions<ClusterOptions> cluster,
+    IServiceProvider services)
 {
     private const int EntriesMax = 100;
 
@@ -24,8 +28,9 @@ internal sealed class HistoryPage(
 
     public static Html Form(Visit visit) => H($"""
         <h2>At an earlier time</h2>
-        <form action="history" class="card">{Hidden("type", visit.Query("type"))}{Hidden("id", visit.Query("id"))}
-        {Input("Time in UTC, or such as 20m ago", "at", visit.Query("at"))}<button>Show</button></form>
+        <form action="history" class="card">
+        {Hidden("type", PrintedKey.Reveal(visit.Query("type")))}{Hidden("id", PrintedKey.Reveal(visit.Query("id")))}
+        {SearchInput("Time in UTC, or such as 20m ago", "at", visit.Query("at"))}<button>Show</button></form>
         """);
 
     public async Task<IResult> ShowAsync(Visit visit)
@@ -48,7 +53,8 @@ internal sealed class HistoryPage(
         {
             var grains = new UndoTarget(GrainSearch.ReadSelector(visit, services), cluster.Value.ServiceId);
             var content = await ReadAsync(visit, grains, time);
-            return new Page(visit, $"History of {type}/{id}", H($"{content}{Form(visit)}")) { Section = "Grains" };
+            var title = $"History of {Name($"{type}/{id}")}";
+            return new Page(visit, title, H($"{content}{Form(visit)}")) { Section = "Grains" };
         }
         catch (Exception failure) when (failure is IOException or LogException)
         {
@@ -68,12 +74,10 @@ internal sealed class HistoryPage(
             .ChooseAsync(store, time, registers.Client.Configuration.ClusterId, visit.Aborted);
         using var reader =
             await ChainReader.OpenAsync(store, choice.Chain, new Pace(TimeProvider.System), visit.Aborted);
+        grains.Survey(DeclaredKeys.In(reader.Header));
         var found = await grains.SelectAsync(
             reader.Lines, FileSettlement.ReadingOf(store, choice.Chain, visit.Aborted), SelectAsync, visit.Aborted);
-        var shown = (await PastRegisters.ReadAsync(found, EntriesMax, visit.Aborted)).ConvertAll(one => H($"""
-            <h2>{NameOf(one.Owner ?? grains.FindOwner(one.Key, default))}</h2>
-            {ValueView.Of(System.Text.Encoding.UTF8.GetBytes(string.Join('\n', one.Content)), null)[0].Content}
-            """));
+        var shown = await ShowAsync(visit, grains, found);
         return H($"""
             {Notice($"This is the backup of {BackupCatalog.Format(choice.Moment)}. Nothing was changed.", isGood: true)}
             {choice.Warnings.Select(static warning => Notice(warning, isGood: false))}
@@ -92,7 +96,29 @@ internal sealed class HistoryPage(
             visit.Aborted.ThrowIfCancellationRequested();
             return grains.Take(key, value) && registers.MayRead(visit, key);
         }
+    }
 
-        static string NameOf(GrainOwner? owner) => $"{owner?.Grain}: {owner?.What}";
+    private async Task<List<Html>> ShowAsync(Visit visit, UndoTarget grains, List<ExportLine> found)
+    {
+        var search = await GrainSearch.RunAsync(visit, cluster.Value.ServiceId, services);
+        using var spool = new PartSpool(buckets: 1024);
+        var shown = new List<Html>();
+        foreach (var (line, owner) in PastRegisters.Spool(found, spool, visit.Aborted)
+            .Select(line => (Line: line, Owner: grains.FindOwner(line.Key!, line.Value ?? default)!))
+            .OrderByDescending(one => IsNamed(one.Owner)))
+        {
+            var key = new RegisterKey(line.Key!);
+            var content = line.Value is { } root && RootImport.IsLog(root)
+                ? await logs.ShowAsync(new RegisterCopy(key, root, spool), key, root, EntriesMax, visit.Aborted)
+                : ShowText((await PastRegisters.ReadAsync(line, spool, EntriesMax, visit.Aborted)).Content[0]);
+            var name = Name($"{owner.Type}/{search.Describe(owner.Id.Type, owner.Key)}");
+            shown.Add(H($"<h2>{name}: {owner.What}</h2>{content}"));
+        }
+
+        return shown;
+
+        bool IsNamed(GrainOwner owner) => grains.Selectors[0].Names(new(owner.Service, owner.Id.Type, owner.Id.Key));
+
+        static Html ShowText(string text) => ValueView.Of(System.Text.Encoding.UTF8.GetBytes(text), null)[0].Content;
     }
 }

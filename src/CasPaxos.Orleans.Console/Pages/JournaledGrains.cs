@@ -9,8 +9,6 @@ namespace CasPaxos.Orleans.Web.Pages;
 /// <summary>The part of the page of grains for those that live in logs: with events, or with durable state.</summary>
 internal sealed class JournaledGrains(VisitorRegisters visitor, IRegisterClient registers, string serviceId)
 {
-    private static readonly LogOptions Patience = new() { Timeout = TimeSpan.FromSeconds(5) };
-
     public async Task<Html> ShowAsync(Visit visit, GrainSearch? search)
     {
         var kinds = new List<Kind>
@@ -26,19 +24,11 @@ internal sealed class JournaledGrains(VisitorRegisters visitor, IRegisterClient 
                 $"durable grains in {Uri.UnescapeDataString(storage[..^1])}", "journals", journals + storage, false)));
         }
 
-        await using var logs = new LogClient(registers, Patience);
+        await using var logs = new LogClient(registers, LogView.Patience);
         var parts = new List<Html?>();
-        try
+        foreach (var kind in kinds.Where(kind => MayList(kind.Prefix)))
         {
-            foreach (var kind in kinds.Where(kind => MayList(kind.Prefix)))
-            {
-                parts.Add(
-                    await (search is null ? ListTypesAsync(visit, kind) : ListAsync(visit, kind, logs, search)));
-            }
-        }
-        catch (LogException failure)
-        {
-            throw new OrleansException(failure.Message, failure);
+            parts.Add(await (search is null ? ListTypesAsync(visit, kind) : ListAsync(visit, kind, logs, search)));
         }
 
         return H($"{parts}");
@@ -51,7 +41,10 @@ internal sealed class JournaledGrains(VisitorRegisters visitor, IRegisterClient 
     {
         var found = new List<(SelectedGrain Grain, LogState Log)>();
         var after = visit.Query(kind.Parameter) is [_, ..] key ? key : null;
-        foreach (var grain in search.Grains.DistinctBy(kind.NameOf).OrderBy(kind.NameOf, StringComparer.Ordinal))
+
+        // Pages need whole types in the order of their names. Single grains keep the order of the search.
+        foreach (var grain in search.Grains.DistinctBy(kind.NameOf)
+            .OrderBy(grain => grain.Key is null ? kind.NameOf(grain) : "", StringComparer.Ordinal))
         {
             var name = kind.NameOf(grain);
             if (grain.Key is null)
@@ -71,8 +64,8 @@ internal sealed class JournaledGrains(VisitorRegisters visitor, IRegisterClient 
             let id = one.Grain.Key?.ToString() ?? kind.Unescape(log.Name[kind.NameOf(one.Grain).Length..])
             select new object?[]
             {
-                $"{one.Grain.Type}", KeyLink(LogKeys.Of(log.Name), id), log.Next, log.First, log.Bytes,
-                log.SnapshotIndex,
+                Name($"{one.Grain.Type}"), KeyLink(LogKeys.Of(log.Name), search.Describe(one.Grain.Type, id)),
+                log.Next, log.First, log.Bytes, log.SnapshotIndex,
                 log.LastAppend is { } time ? $"{time:u}" : null,
             };
         var next = found.Count > VisitorRegisters.PageSize ? found[VisitorRegisters.PageSize - 1].Log.Name : null;
@@ -90,7 +83,7 @@ internal sealed class JournaledGrains(VisitorRegisters visitor, IRegisterClient 
         var rows = folders
             .Where(folder => folder is not "#" && (kind.IsEvents || folder != OrleansInternals.Jobs.JournalPrefix))
             .Select(folder => kind.Unescape(folder[..^1]))
-            .Select(static object?[] (type) => [Link(type, Url("grains", ("type", type)))]).ToList();
+            .Select(static object?[] (type) => [Link(Name(type), Url("grains", ("type", type)))]).ToList();
         return rows.Count == 0 && next is null && visit.Query(kind.Parameter) is "" ? null
             : H($"{Table($"Types of {kind.Title}", ["Grain type"], rows)}{Pager(visit, next, kind.Parameter)}");
     }

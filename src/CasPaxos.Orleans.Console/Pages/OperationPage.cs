@@ -31,13 +31,13 @@ internal sealed class OperationPage(VisitorRegisters registers)
     {
         if (visit.Query("key") is "")
         {
-            return Show(visit, key: null, result: null);
+            return Show(visit, result: null);
         }
 
         registers.DemandRead(visit, visit.Key.Text);
         var steps = new ConcurrentQueue<Step>();
         var outcome = await TraceAsync(visit.Key, new(new OperationId(Guid.NewGuid()), new Change.Read()), steps);
-        return Show(visit, visit.Key, Draw(outcome, steps));
+        return Show(visit, Draw(outcome, steps));
     }
 
     public async Task<IResult> ConfirmPutAsync(Visit visit)
@@ -60,19 +60,26 @@ internal sealed class OperationPage(VisitorRegisters registers)
         var (key, steps) = (visit.Key, new ConcurrentQueue<Step>());
         var put = new Change.CompareAndSwap(EditPage.Expected(visit), EditPage.ReadValue(visit));
         var outcome = await registers.ChangeAsync(visit, key, put, operation => TraceAsync(key, operation, steps));
-        return Show(visit, key, Draw(outcome, steps));
+        return Show(visit, Draw(outcome, steps));
     }
 
-    private static Page Show(Visit visit, RegisterKey? key, Html? result)
+    public static Html Forms(Visit visit)
     {
-        var put = H($"""{Input("Key to overwrite", "key")}{Input("New value", "value")}<button>Put</button>""");
-        return new(visit, "Operation", H($"""
-            <p class="hint">The operation is real, and has a new proposer. So a put needs two rounds here.
-            An application's further changes of a register need only the second.</p><div class="cards">
-            <form action="operation" class="card">{Input("Key to read", "key", key)}<button>Read</button></form>
-            {(visit.IsAdmin ? H($"""<div class="card">{Form(visit, "operation", put)}</div>""") : null)}</div>{result}
-            """));
+        // The confirmation of a put sends its value as base64, so only the form itself is filled again.
+        var value = visit.Page is "put" ? SearchInput("New value", "value", "") : Input(visit, "New value", "value");
+        var put = Form(visit, "operation", H($"{Input(visit, "Key to overwrite", "key")}{value}<button>Put</button>"));
+        var mayPut = visit.IsAdmin && visit.Caller.Grants.Any(static grant => grant.Rights.HasFlag(AccessRights.Write));
+        return H($"""
+            <div class="cards"><form action="operation" class="card">
+            {SearchInput("Key to read", "key", visit.Query("key"))}<button>Read</button></form>
+            {(mayPut ? H($"""<div class="card">{put}</div>""") : null)}</div>
+            """);
     }
+
+    private static Page Show(Visit visit, Html? result) => new(visit, "Operation", H($"""
+        <p class="hint">The operation is real, and has a new proposer. So a put needs two rounds here.
+        An application's further changes of a register need only the second.</p>{Forms(visit)}{result}
+        """));
 
     private static Html Draw(Outcome outcome, IEnumerable<Step> recorded)
     {
@@ -111,7 +118,7 @@ internal sealed class OperationPage(VisitorRegisters registers)
             Add(kind, $"{text} ({took} ms)", $"Replica {slot}", Proposer);
             answered.TrySetResult();
         };
-        Add("request", $"{(operation.Change.IsRead ? "read" : "put")} {key}", Caller, Proposer);
+        Add("request", $"{(operation.Change.IsRead ? "read" : "put")} {Name(key.Text)}", Caller, Proposer);
         var outcome = await sole.RunAsync(operation, Timeout);
         Add(outcome is Outcome.Applied ? "point" : "fault", Registers.Telemetry.OutcomeOf(outcome), Proposer, Caller);
         await Task.WhenAll(sent.Values.Select(static request => request.Answered.Task)).WaitAsync(StragglersMax)

@@ -12,7 +12,18 @@ namespace CasPaxos.Orleans.Web.Pages;
 /// <summary>The lag of the queues of Orleans streams, their stuck consumers, and their dead letters.</summary>
 internal sealed class StreamsPage(VisitorRegisters visitor, IRegisterClient registers, AuditLog audit)
 {
-    private static readonly LogOptions Patience = new() { Timeout = TimeSpan.FromSeconds(5) };
+    /// <summary>A visitor must be allowed to read all of these.</summary>
+    public static readonly string[] Prefixes =
+        [StoredKinds.Queues.Prefix, StoredKinds.DeadLetters.Prefix, StoredKinds.StuckConsumers.Prefix];
+
+    public static Html MoveForm(Visit visit)
+    {
+        const string Loss = "Accept that a move forward drops the consumer's events in between";
+        return Form(visit, $"move{visit.Context.Request.QueryString}", H($"""
+            {Input(visit, $"Position: an index, {StuckCatalog.Oldest} or {StuckCatalog.End}", "position")}
+            {Checkbox(Loss, "loss", visit.Field("loss") is not "")}<button>Move</button>
+            """));
+    }
 
     public Task<IResult> ShowAsync(Visit visit) => WithCatalogAsync(visit, async catalog =>
     {
@@ -46,7 +57,7 @@ internal sealed class StreamsPage(VisitorRegisters visitor, IRegisterClient regi
     {
         var provider = new ProviderName(visit.Query("service"), visit.Query("provider"));
         var letter = LetterName.Parse(provider, visit.Query("id"));
-        visit.Caller.Demand(AccessRights.Write, $"streams/{provider.Name}/");
+        visit.Caller.Demand(AccessRights.Write, RightOf(provider));
         audit.BeganJob(visit.Caller, $"streams resend {letter.Id} --provider {provider.Name}");
         return await catalog.ResendAsync([letter], visit.Aborted) > 0
             ? Results.Redirect($"{visit.Root}/streams")
@@ -59,8 +70,8 @@ internal sealed class StreamsPage(VisitorRegisters visitor, IRegisterClient regi
         var name = NameIn(visit);
         var stuck = await catalog.Stuck.FindAsync(name, visit.Aborted) ?? throw NotStuck(name);
         var facts = Facts(
-            ("Stream", stuck.Stream),
-            ("Consumer", stuck.Consumer),
+            ("Stream", Name(stuck.Stream)),
+            ("Consumer", Name(stuck.Consumer)),
             ("Since", $"{stuck.Since:u}"),
             ("Position", stuck.Position),
             ("Error", stuck.Error),
@@ -68,12 +79,9 @@ internal sealed class StreamsPage(VisitorRegisters visitor, IRegisterClient regi
         var skip = Form(visit, UrlOf("skip", name), H($"""
             <p>The event becomes a dead letter, and the consumer gets the next one.</p><button>Skip the event</button>
             """));
-        var move = Form(visit, UrlOf("move", name), H($"""
-            {Input($"Position: an index, {StuckCatalog.Oldest} or {StuckCatalog.End}", "position")}
-            <label class="check"><input type="checkbox" name="loss" value="accepted">
-            Accept that a move forward drops the consumer's events in between</label><button>Move</button>
-            """));
-        var forms = visit.IsAdmin && stuck.Request is null ? H($"<h2>Skip</h2>{skip}<h2>Move</h2>{move}") : null;
+        var forms = MayChange(visit, name.Queue.Provider) && stuck.Request is null
+            ? H($"<h2>Skip</h2>{skip}<h2>Move</h2>{MoveForm(visit)}")
+            : null;
         return new Page(visit, $"Consumer {name.Id}", H($"{facts}{forms}")) { Section = "Streams" };
     });
 
@@ -90,6 +98,11 @@ internal sealed class StreamsPage(VisitorRegisters visitor, IRegisterClient regi
             (catalog, name) => catalog.MoveAsync(name, position, visit.Field("loss") is not "", visit.Aborted));
     }
 
+    private static string RightOf(ProviderName provider) => $"streams/{provider.Name}/";
+
+    private static bool MayChange(Visit visit, ProviderName provider) =>
+        visit.IsAdmin && visit.Caller.May(AccessRights.Write, RightOf(provider));
+
     private static StuckName NameIn(Visit visit) =>
         StuckName.Parse(new ProviderName(visit.Query("service"), visit.Query("provider")), visit.Query("id"));
 
@@ -101,7 +114,7 @@ internal sealed class StreamsPage(VisitorRegisters visitor, IRegisterClient regi
     private static object?[] DescribeStuck(StoredStuck stuck) =>
     [
         stuck.Name.Queue.Provider.Name, Link(stuck.Name.Id, UrlOf("consumer", stuck.Name)), $"{stuck.Since:u}",
-        stuck.Position, stuck.Stream, stuck.Consumer, stuck.Error, stuck.Request,
+        stuck.Position, Name(stuck.Stream), Name(stuck.Consumer), stuck.Error, stuck.Request,
     ];
 
     private static object?[] DescribeQueue(StoredQueue queue) =>
@@ -115,9 +128,13 @@ internal sealed class StreamsPage(VisitorRegisters visitor, IRegisterClient regi
         var provider = letter.Name.Queue.Provider;
         var url = Url("resend", ("service", provider.ServiceId), ("provider", provider.Name), ("id", letter.Id));
         object? action = letter.IsToBeResent ? "will be resent"
-            : visit.IsAdmin ? Form(visit, url, H($"<button>Resend</button>"))
+            : MayChange(visit, provider) ? Form(visit, url, H($"<button>Resend</button>"))
             : null;
-        return [provider.Name, letter.Id, $"{letter.Time:u}", letter.Stream, letter.Consumer, letter.Error, action];
+        return
+        [
+            provider.Name, letter.Id, $"{letter.Time:u}", Name(letter.Stream), Name(letter.Consumer), letter.Error,
+            action,
+        ];
     }
 
     private Task<IResult> RequestAsync(
@@ -125,7 +142,7 @@ internal sealed class StreamsPage(VisitorRegisters visitor, IRegisterClient regi
         WithCatalogAsync(visit, async catalog =>
         {
             var name = NameIn(visit);
-            visit.Caller.Demand(AccessRights.Write, $"streams/{name.Queue.Provider.Name}/");
+            visit.Caller.Demand(AccessRights.Write, RightOf(name.Queue.Provider));
             audit.BeganJob(visit.Caller, $"streams {command} {name.Id} --provider {name.Queue.Provider.Name}");
             return await store(catalog.Stuck, name) is null
                 ? throw NotStuck(name)
@@ -134,17 +151,8 @@ internal sealed class StreamsPage(VisitorRegisters visitor, IRegisterClient regi
 
     private async Task<IResult> WithCatalogAsync(Visit visit, Func<StreamCatalog, Task<IResult>> answer)
     {
-        visitor.DemandRead(visit, StoredKinds.Queues.Prefix);
-        visitor.DemandRead(visit, StoredKinds.DeadLetters.Prefix);
-        visitor.DemandRead(visit, StoredKinds.StuckConsumers.Prefix);
-        await using var logs = new LogClient(registers, Patience);
-        try
-        {
-            return await answer(new StreamCatalog(logs));
-        }
-        catch (LogException failure)
-        {
-            throw new OrleansException(failure.Message, failure);
-        }
+        Array.ForEach(Prefixes, prefix => visitor.DemandRead(visit, prefix));
+        await using var logs = new LogClient(registers, LogView.Patience);
+        return await answer(new StreamCatalog(logs));
     }
 }

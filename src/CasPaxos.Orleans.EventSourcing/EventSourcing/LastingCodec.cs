@@ -22,23 +22,13 @@ internal sealed class LastingCodec<TView>(
     /// <summary>Format 1 is the cache of <see cref="SnapshotCodec{TView}"/>.</summary>
     private const byte Format = 2;
 
-    /// <summary>The format, the version and the position come before the name of the serializer.</summary>
-    private const int FixedBytes = 1 + sizeof(int) + sizeof(long) + sizeof(int);
-
     private string Name => $"{DefaultJson.Unwrap(serializer).GetType()}";
 
     /// <summary>False for a cache. A later format counts as lasting, and is refused when it is read.</summary>
     public static bool IsLasting(ReadOnlyMemory<byte> data) => data.Span is [>= Format, ..];
 
     /// <summary>Returns what the serializer has written.</summary>
-    public static ReadOnlyMemory<byte> PayloadOf(ReadOnlyMemory<byte> data)
-    {
-        var bytes = MemoryMarshal.TryGetArray(data, out var array) ? array : data.ToArray();
-        using var reader = new BinaryReader(new MemoryStream(bytes.Array!, bytes.Offset, bytes.Count));
-        reader.BaseStream.Position = FixedBytes;
-        _ = reader.ReadString();
-        return data[(int)reader.BaseStream.Position..];
-    }
+    public static ReadOnlyMemory<byte> PayloadOf(ReadOnlyMemory<byte> data) => JournalSnapshot.PayloadOf(data);
 
     /// <exception cref="Exception">The state cannot be serialized, or would not come back as it is.</exception>
     public ReadOnlyMemory<byte> Encode(EventPosition at, TView state)

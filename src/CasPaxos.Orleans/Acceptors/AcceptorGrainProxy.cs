@@ -276,7 +276,7 @@ internal sealed class AcceptorGrainProxy(
         catch (Exception failure)
         {
             // The message may have arrived, whatever the exception is and wherever it comes from.
-            var what = failure is TimeoutException ? "no answer in time" : failure.Message;
+            var what = failure is TimeoutException ? "no answer in time" : FailureText.Of(failure);
             throw new AcceptorUnavailableException($"Replica {slot}: {what}.", mayHaveTakenEffect: true, failure);
         }
     }

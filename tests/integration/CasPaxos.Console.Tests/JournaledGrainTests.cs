@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.EventSourcing;
 using Orleans.Journaling;
@@ -28,9 +29,47 @@ public sealed class JournaledGrainTests(SharedApplication shared)
         Assert.Equal(Enumerable.Range(0, 50).Select(static i => $"{i:D2}"), IdsIn(first));
         Assert.Equal(["50", "a &lt;b&gt;/c"], IdsIn(second));
         Assert.Equal(["a &lt;b&gt;/c"], IdsIn(await app.Browser.GetStringAsync("grains?type=diary&id=a+%3Cb%3E/c")));
-        Assert.Equal(["2A"], IdsIn(await app.Browser.GetStringAsync("grains?type=CupboardGrain&id=42")));
+        Assert.Contains("2A", IdsIn(await app.Browser.GetStringAsync("grains?type=CupboardGrain&id=42")).Single());
         Assert.Empty(IdsIn(await app.Browser.GetStringAsync("grains?type=diary&id=0")));
         (await app.Browser.GetAsync(OperatedApplication.Find(first, "register"))).EnsureSuccessStatusCode();
+    }
+
+    [Fact]
+    public async Task A_journaled_grain_shows_its_latest_events_and_its_snapshot()
+    {
+        var app = await shared.GetAsync();
+        await app.Client.GetGrain<ITillGrain>("1").SellAsync(count: 120);
+        await app.Client.GetGrain<ICupboardGrain>(7).FillAsync();
+
+        var till = await Eventually.ReachedAsync(() => OpenAsync("till&id=1"), page => page.Contains("Snapshot of"));
+
+        Assert.Contains("Events: the latest 20 of 120", till);
+        Assert.Matches("(?s)&lt;i&gt;119&lt;/i&gt;.*&lt;i&gt;100&lt;/i&gt;.*Snapshot of the first 120", till);
+        Assert.Matches("&quot;Count&quot;: 120,\\s+&quot;Last&quot;: {\\s+&quot;Item&quot;: &quot;&lt;i&gt;119", till);
+        Assert.Matches("class=\"entry\">[^<]*blue[^<]*tea", await OpenAsync("cupboard&id=7"));
+
+        async Task<string> OpenAsync(string grain) => await app.Browser.GetStringAsync(
+            OperatedApplication.Find(await app.Browser.GetStringAsync($"grains?type={grain}"), "register"));
+    }
+
+    [Theory]
+    [InlineData("grains?type=basket&id=10", "basket%2FA%2F")]
+    [InlineData("grains?type=cupboard&id=10", "cupboard%2FA\"")]
+    [InlineData("grains?id=10", "basket%2FA%2F")]
+    [InlineData("reminders?type=basket&id=10", "basket%252FA%2F")]
+    [InlineData("reminders?id=10", "basket%252FA%2F")]
+    public async Task A_search_for_a_number_lists_that_grain_first_also_without_a_type(string search, string first)
+    {
+        var app = await shared.GetAsync();
+        foreach (var number in new[] { 10, 16 })
+        {
+            await app.Client.GetGrain<IBasketGrain>(number).FillAsync("plums");
+            await app.Client.GetGrain<ICupboardGrain>(number).FillAsync();
+        }
+
+        var page = await app.Browser.GetStringAsync(search);
+
+        Assert.Contains(first, Regex.Match(page, "href=\"register\\?[^>]*>").Value);
     }
 
     private static IEnumerable<string> IdsIn(string page) =>
@@ -52,6 +91,39 @@ public sealed class DiaryGrain : JournaledGrain<List<string>, string>, IDiaryGra
     }
 
     protected override void TransitionState(List<string> state, string @event) => state.Add(@event);
+}
+
+public interface ITillGrain : IGrainWithStringKey
+{
+    Task SellAsync(int count);
+}
+
+[GenerateSerializer]
+public sealed record Sale([property: Id(0)] string Item);
+
+[GenerateSerializer]
+public sealed class Takings
+{
+    [Id(0)]
+    public int Count { get; set; }
+
+    [Id(1)]
+    public object? Last { get; set; }
+}
+
+public sealed class TillGrain : JournaledGrain<Takings, Sale>, ITillGrain
+{
+    public Task SellAsync(int count)
+    {
+        RaiseEvents(Enumerable.Range(0, count).Select(static i => new Sale($"<i>{i}</i>")));
+        return ConfirmEvents();
+    }
+
+    protected override void TransitionState(Takings state, Sale @event)
+    {
+        state.Count++;
+        state.Last = @event;
+    }
 }
 
 public interface ICupboardGrain : IGrainWithIntegerKey

@@ -38,6 +38,7 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
         await Expect(admin.Page.Locator(".notice.degraded").First).ToContainTextAsync("Degraded: 2 of 3");
         await Expect(admin.Page.Locator("tr:has(.badge.bad:text-is('down'))")).ToContainTextAsync("unknown");
         await admin.CheckAsync("degraded");
+        Assert.DoesNotMatch(@"(Orleans|System)\.\w+\.", await admin.Main.InnerHTMLAsync());
         await using var tenant = await cluster.OpenAsync("cluster", ConsoleCluster.Tenant);
         await tenant.SeesAsync("Evictions");
         Assert.DoesNotMatch("silo-|web-0|127.0.0.1", await tenant.Main.InnerHTMLAsync());
@@ -119,9 +120,8 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
         await admin.Page.GoBackAsync();
         await Expect(admin.Page.Locator("textarea")).ToHaveValueAsync("mine");
         await admin.PressAsync("Review", "Somebody has changed the register");
-        await admin.PressAsync("Edit again", "This is base64");
-        await Expect(admin.Page.Locator("textarea")).ToHaveValueAsync("mine");
-        await admin.PressAsync("Review", "Somebody has changed the register");
+        await admin.FillAsync("Value", "theirs and mine");
+        await admin.PressAsync("Review", "6 → 15 bytes");
         await admin.PressAsync("Save over their change", "at version 3");
         await admin.Page.WaitForLoadStateAsync();
         await cluster.PutAsync("back", "elsewhere");
@@ -135,10 +135,13 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
     {
         var large = System.Security.Cryptography.RandomNumberGenerator.GetBytes(1024 * 1024);
         await using var admin = await cluster.OpenAsync("registers", console: $"{cluster.Silos.HttpUrls[0]}console/");
-        foreach (var value in new[] { "\n\nü &lt;\n"u8.ToArray(), "a\r\nb\0"u8.ToArray(), large })
+        string[] texts =
+            ["\n\nü &lt;\n", "\uFEFF\r\na\r\n", "a\r\nb\nc\r", "👩\u200D👧 e\u0301\u200C\u202E\u2028\uF900", "a\r\nb\0"];
+        foreach (var value in texts.Select(Encoding.UTF8.GetBytes).Append(large))
         {
             await cluster.PutAsync("bytes", value);
             await admin.Page.GotoAsync("edit?key=bytes");
+            await Expect(admin.Page.GetByLabel("base64")).ToBeCheckedAsync(new() { Checked = value.Contains((byte)0) });
 
             await admin.PressAsync("Review", "The value is unchanged");
             await admin.PressAsync("Save", "Applied");
@@ -194,7 +197,7 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
     {
         await cluster.Get<IGrainFactory>().GetGrain<IBasketGrain>(42).FillAsync("quinces");
         await using var admin = await cluster.OpenAsync("grains");
-        await admin.PressAsync("basket", "2A");
+        await admin.PressAsync("basket", "42 (stored as 2A)");
         foreach (var (tab, found) in new[] { ("Reminders", "quinces"), ("States", "items") })
         {
             await admin.PressAsync(tab, tab);
