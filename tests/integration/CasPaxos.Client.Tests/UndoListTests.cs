@@ -33,7 +33,7 @@ public sealed class UndoListTests : IDisposable
     [InlineData("key\ngrains/shop/order/10/state\ngrains/shop/tag/ada%20/state", "order/10|tag/ada ")]
     [InlineData("""{"columns":["service","grain_key","grain_type"],"rows":[["shop","ada ","tag"]]}""", "tag/ada ")]
     [InlineData("id\nA", "order/A", "order")]
-    [InlineData("tag/$'ada\\u0020'", "tag/ada ")]
+    [InlineData("grain_type/grain_key\ntag/$'ada\\u0020'", "tag/ada ")]
     [InlineData("grain_key\n10", "order/10", "order")]
     [InlineData("a,b\neu/bob", "tag/a,b|tag/eu/bob", "tag")]
     public async Task A_list_means_its_grains_and_no_others(string list, string meant, string? type = null)
