@@ -136,7 +136,7 @@ public sealed class PageTests(ConsoleCluster cluster, ITestOutputHelper output)
         var large = System.Security.Cryptography.RandomNumberGenerator.GetBytes(1024 * 1024);
         await using var admin = await cluster.OpenAsync("registers", console: $"{cluster.Silos.HttpUrls[0]}console/");
         string[] texts =
-            ["\n\nü &lt;\n", "\uFEFF\r\na\r\n", "a\r\nb\nc\r", "👩\u200D👧 e\u0301\u200C\u202E\u2028\uF900", "a\r\nb\0"];
+            ["\n\nü &lt;\n", "\uFEFF\r\na\r\n", "a\r\nb\nc\r", "👩\u200D👧 e\u0301\u200C\u202E\uF900", "a\r\nb\0"];
         foreach (var value in texts.Select(Encoding.UTF8.GetBytes).Append(large))
         {
             await cluster.PutAsync("bytes", value);

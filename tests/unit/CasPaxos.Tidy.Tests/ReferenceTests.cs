@@ -35,7 +35,7 @@ public sealed class ReferenceTests
         ["CasPaxos.Orleans.Admin"] = ["CasPaxos.Logs", "CasPaxos.Orleans.ProviderSupport", "Microsoft.Orleans.Sdk"],
         ["CasPaxos.Orleans.Clustering"] =
             ["CasPaxos.Orleans.ProviderSupport", "Microsoft.Orleans.Runtime", "Microsoft.Orleans.Sdk"],
-        ["CasPaxos.Orleans.Console"] = ["CasPaxos.Orleans"],
+        ["CasPaxos.Orleans.Console"] = ["CasPaxos.Orleans", "DiffPlex"],
         ["CasPaxos.Logs"] = ["CasPaxos.Coordination"],
         ["CasPaxos.Orleans.Streams"] =
             ["CasPaxos.Orleans", "Microsoft.Orleans.Sdk", "Microsoft.Orleans.Streaming"],
