@@ -172,10 +172,10 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
             """
               caspaxos cluster show
               caspaxos cluster auto pause --for 2h
-              caspaxos cluster replace --slot 1 --with http://db3:7070 --dry-run
-              caspaxos cluster refill --slot 1
+              caspaxos cluster replace --replica http://db1:7070 --with http://db3:7070 --dry-run
+              caspaxos cluster refill --replica db1
               caspaxos cluster change-log on
-              caspaxos cluster move-to embedded --slot 0 --with http://node0:7070
+              caspaxos cluster move-to embedded --replica db0 --with http://node0:7070
             """,
         ["inspect"] = "  caspaxos inspect basket/ada",
         ["verify"] =
@@ -246,7 +246,8 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
         configuration.Output = output;
 
         // The program's file name differs from the name of its command.
-        output.Write(text.ToString().Replace("caspaxos-cli", "caspaxos", StringComparison.Ordinal));
+        var usual = text.ToString().Replace("caspaxos-cli", "caspaxos", StringComparison.Ordinal);
+        output.Write(parseResult.CommandResult.Command is RootCommand root ? WithGroups(usual, root) : usual);
         output.WriteLine("Examples:");
         output.WriteLine(Examples[CommandLineProgram.PathOf(parseResult).FirstOrDefault("")]);
         output.WriteLine();
@@ -254,5 +255,14 @@ internal sealed class HelpWithExamples(HelpAction help) : SynchronousCommandLine
         output.WriteLine();
         output.WriteLine(ExitCodes.Help);
         return exitCode;
+    }
+
+    /// <summary>The parser's help has a description, the usage, the options and the commands, in this order.</summary>
+    private static string WithGroups(string usual, RootCommand root)
+    {
+        var line = Environment.NewLine;
+        var parts = usual.Split(line + line, StringSplitOptions.RemoveEmptyEntries);
+        string[] grouped = [.. parts[..2], string.Join(line, CommandGroups.Describe(root)), parts[2], ""];
+        return string.Join(line + line, grouped);
     }
 }

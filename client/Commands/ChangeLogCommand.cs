@@ -45,8 +45,8 @@ internal static class ChangeLogCommand
     {
         foreach (var log in await new ClusterLogs(service.Client, TimeSpan.FromSeconds(5)).ReadAsync(context.Token))
         {
-            using var member = log.State == ChangeLogState.On ? null : service.FindDatabase(log.Address ?? "");
-            if (member is not null)
+            using var member = log.State == ChangeLogState.On ? null : service.FindMember(log.Address ?? "");
+            if (member is { Store: IChangeLogStore })
             {
                 await OfferOf(context).MakeAsync(member.Store, service.Client.Configuration, log.Slot);
             }
@@ -71,7 +71,7 @@ internal static class ChangeLogCommand
         {
             logs = wanted is null
                 ? await cluster.ReadAsync(context.Token)
-                : await cluster.SetAsync(wanted == "on", service.FindDatabase, context.Token);
+                : await cluster.SetAsync(wanted == "on", service.FindMember, context.Token);
         }
         catch (OperationCanceledException) when (wanted is not null && context.Interruption.Happened)
         {

@@ -5,9 +5,11 @@ namespace CasPaxos.Client;
 /// <summary>The options of commands that change the members.</summary>
 internal static class ChangeOptions
 {
-    public static Option<int?> Slot { get; } = new("--slot")
+    public static Option<string?> Replica { get; } = new("--replica", "--slot")
     {
-        Description = "The number of the replica, as 'caspaxos cluster show' prints it.",
+        Description = "The address of the replica, as 'caspaxos cluster show' prints it. Its host is enough, if no " +
+            "other replica has it. Its connection string or its number works too, and so does --slot for this option.",
+        HelpName = "ADDRESS",
     };
 
     public static Option<string?> With { get; } = new("--with")
@@ -76,7 +78,4 @@ internal static class ChangeOptions
         Description = "Does not ask the running silos whether they can use the members after the change. A silo " +
             "that cannot may lose its quorum.",
     };
-
-    public static int Required(CommandContext context, Option<int?> option) =>
-        context.Get(option) ?? throw CommandFailedException.Usage($"{option.Name} is missing.");
 }

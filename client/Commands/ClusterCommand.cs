@@ -38,13 +38,13 @@ internal static class ClusterCommand
             Of(
                 "replace",
                 "Replaces a replica by an empty store. The old store may be lost. Clients continue to work.",
-                context => ChangeAsync(context, Required(context, Slot), ReadNewMember(context)),
-                [Slot, With, CheckSilos, IgnoreSilos, AcceptRisk, .. ofChanges]),
+                context => ChangeAsync(context, ReplicaName.Of(context), ReadNewMember(context)),
+                [Replica, With, CheckSilos, IgnoreSilos, AcceptRisk, .. ofChanges]),
             Of(
                 "move-to",
                 "Replaces a replica by an empty store of another kind. All silos must be able to reach this kind.",
                 MoveAsync,
-                [Kind, Slot, With, CheckSilos, IgnoreSilos, AcceptRisk, .. ofChanges]),
+                [Kind, Replica, With, CheckSilos, IgnoreSilos, AcceptRisk, .. ofChanges]),
             Of(
                 "add",
                 "Adds a replica.",
@@ -53,8 +53,8 @@ internal static class ClusterCommand
             Of(
                 "remove",
                 "Removes a replica.",
-                context => ChangeAsync(context, Required(context, Slot), added: null),
-                [Slot, IgnoreSilos, Prepare, Accept, AcceptRisk, .. ofChanges]),
+                context => ChangeAsync(context, ReplicaName.Of(context), added: null),
+                [Replica, IgnoreSilos, Prepare, Accept, AcceptRisk, .. ofChanges]),
             Of(
                 "quorums",
                 "Changes the sizes of the quorums.",
@@ -69,7 +69,7 @@ internal static class ClusterCommand
                 "readdress",
                 "Records the new address of a replica whose store has moved with all its data.",
                 ReaddressAsync,
-                Slot, To),
+                Replica, To),
             Of("resume", "Continues a change that was interrupted.", ResumeAsync, Rate, AcceptLoss),
             Of("abort", "Rolls the current change back. The members are then those before it.", AbortAsync, Reason),
         };
@@ -78,7 +78,7 @@ internal static class ClusterCommand
 
     private static Task<int> MoveAsync(CommandContext context) =>
         ReadNewMember(context) is var added && NodeAccess.IsAddress(added) == (context.Get(Kind) == "embedded")
-            ? ChangeAsync(context, Required(context, Slot), added)
+            ? ChangeAsync(context, ReplicaName.Of(context), added)
             : throw CommandFailedException.Usage(
                 "For embedded, --with must be the address of a node. For postgres, it must be a connection string. " +
                 "The kind database takes the connection string of any product.");
@@ -118,13 +118,16 @@ internal static class ClusterCommand
         report.End(record);
     });
 
-    private static Task<int> ChangeAsync(CommandContext context, int? removed, string? added, int[]? weights = null) =>
-        RunAsync(
+    private static Task<int> ChangeAsync(
+        CommandContext context, ReplicaName? removed, string? added, int[]? weights = null) => RunAsync(
             context,
             async (service, changes, report) =>
             {
                 using var joining = added is null ? null : service.FindNewMember(added);
-                await ChangeAsync(context, service, changes, report, new(removed) { Weights = weights }, joining);
+                int? slot = removed is null
+                    ? null
+                    : service.FindSlot(removed, await DecideAsync(changes.ReadAsync(context.Token)));
+                await ChangeAsync(context, service, changes, report, new(slot) { Weights = weights }, joining);
             },
             added);
 
@@ -194,9 +197,11 @@ internal static class ClusterCommand
 
     private static Task<int> ReaddressAsync(CommandContext context)
     {
-        var (slot, address) = (Required(context, Slot), RequiredText(context, To));
+        var name = ReplicaName.Of(context);
+        var address = RequiredText(context, To);
         return RunAsync(context, async (service, changes, report) =>
         {
+            var slot = service.FindSlot(name, await DecideAsync(changes.ReadAsync(context.Token)));
             using var moved = service.FindNewMember(address);
             report.Members(
                 await DecideAsync(

@@ -15,8 +15,8 @@ internal static class RefillCommand
 {
     private static readonly Option<string?> Owner = new("--with")
     {
-        Description = "The connection string of the database, with the login of its owner. Default: the address of " +
-            "the replica, with a login of --direct.",
+        Description = "The connection string of the database, with the login of its owner. Default: the replica's " +
+            "database as --direct reaches it.",
     };
 
     private static readonly Option<bool> Consent = new("--accept-loss")
@@ -35,18 +35,19 @@ internal static class RefillCommand
         "Replaces a replica whose database was promoted or restored by an empty one in the same database, and copies " +
         "all registers to it. Clients continue to work.",
         RefillAsync,
-        [Slot, Owner, .. ofChanges]);
+        [Replica, Owner, .. ofChanges]);
 
     public static Command CreateConfirmation() => Of(
         "confirm-promotion",
         "Lets a promoted standby serve as it is, if promotions have left no quorum for a refill. Needs the login of " +
         "its owner in --direct. Without --accept-loss, it only checks.",
         ConfirmAsync,
-        Slot, Consent, Degraded);
+        Replica, Consent, Degraded);
 
     private static Task<int> RefillAsync(CommandContext context)
     {
-        var (slot, owner) = (Required(context, Slot), context.Get(Owner)?.Trim());
+        var name = ReplicaName.Of(context);
+        var owner = context.Get(Owner)?.Trim();
         if (owner is not null && !ConnectionForms.IsMeant(owner))
         {
             throw CommandFailedException.Usage("--with must be a connection string such as Host=db1;Database=app.");
@@ -56,8 +57,17 @@ internal static class RefillCommand
             context,
             async (service, changes, report) =>
             {
-                // A script that follows each failover with a refill must not fail because the silos were faster.
                 var record = await ClusterCommand.DecideAsync(changes.ReadAsync(context.Token));
+                var slot = service.FindSlot(name, record);
+
+                // A repeated refill finds its own result at the address, and must still drop the former tables.
+                if (name.FindFormer(record, successor: slot) is { } former
+                    && (await service.StatusOfAsync(record.Configuration, slot, context.Token)).Serves)
+                {
+                    slot = former;
+                }
+
+                // A script that follows each failover with a refill must not fail because the silos were faster.
                 if (record.HasFenced(slot, record.Configuration.Epoch)
                     && (await service.StatusOfAsync(record.Configuration, slot, context.Token)).Serves)
                 {
@@ -138,15 +148,18 @@ internal static class RefillCommand
 
     private static async Task<int> ConfirmAsync(CommandContext context)
     {
-        var (slot, settings) = (Required(context, Slot), context.FindStores());
+        var name = ReplicaName.Of(context);
+        var settings = context.FindStores();
         var confirmation = new PromotionConfirmation(DirectService.Find(settings), DirectService.FindOthers(settings))
         {
             ClusterId = settings.ClusterId,
             AllowDegraded = context.Get(Degraded),
         };
+        var slot = 0;
         bool hasQuorum;
         try
         {
+            slot = await name.FindAsync(settings, context.Token);
             hasQuorum = await confirmation.RunAsync(slot, onlyCheck: !context.Get(Consent), context.Token);
         }
         catch (ClusterException refused)

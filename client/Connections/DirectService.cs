@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using CasPaxos.AdoNet;
 using CasPaxos.Changes;
 using CasPaxos.Grpc;
@@ -6,8 +7,8 @@ using CasPaxos.Orleans.Direct;
 using CasPaxos.Orleans.Health;
 using CasPaxos.Partitions;
 using CasPaxos.Postgres;
+using CasPaxos.Reconfiguration;
 using CasPaxos.Registers;
-using CasPaxos.Registers.ChangeLogs;
 using CasPaxos.Registers.Databases;
 using CasPaxos.Registers.Maintenance;
 using CasPaxos.Registers.Membership;
@@ -23,8 +24,16 @@ internal sealed class DirectService : IRegisterService
     private readonly RegisterClient _registers;
     private readonly ConnectionSettings.Direct _settings;
 
-    private DirectService(OpenedCluster cluster, ConnectionSettings.Direct settings, ChangeCatalog? catalog)
+    /// <summary>The addresses by which this command reaches members, by those in the configuration.</summary>
+    private readonly ConcurrentDictionary<string, string> _routes;
+
+    private DirectService(
+        OpenedCluster cluster,
+        ConnectionSettings.Direct settings,
+        ChangeCatalog? catalog,
+        ConcurrentDictionary<string, string> routes)
     {
+        _routes = routes;
         (_cluster, _settings) = (cluster, settings);
         Admin = AdminCluster.Of(cluster, catalog, new() { Timeout = settings.Timeout }) with { FindNode = FindNode };
         _registers = Admin.Client;
@@ -50,19 +59,29 @@ internal sealed class DirectService : IRegisterService
             "secret's file with --secret-file."),
         _cluster.Members.Servers);
 
-    /// <summary>Returns the store at the address of a member; null if there are no credentials for it.</summary>
-    public NewMember? FindMember(string address) => _cluster.Members.FindNew(address);
-
-    /// <summary>Returns a member's database as this command reaches it, which may be under another address.</summary>
+    /// <summary>
+    /// Returns a member's store as this command reaches it, such as through a tunnel; null if there are no credentials
+    /// for it. A successor in that store is reached in the same way, and keeps the address of the configuration.
+    /// </summary>
     /// <param name="address">The address in the configuration.</param>
-    public NewMember? FindDatabase(string address)
+    public NewMember? FindMember(string address)
     {
         var now = _registers.Configuration;
-        var slots = _cluster.Open(now);
-        var store = now.All.ToList().Where(slot => now.Members[slot].Address == address)
-            .Select(slot => slots[slot]?.Store).FirstOrDefault();
-        return store is IChangeLogStore ? new(store, _cluster.Members.Servers) : null;
+        if (now.All.ToList().Where(slot => now.Members[slot].Address == address).Select(slot => ReachedAt(now, slot))
+            .FirstOrDefault(reached => reached is not null && reached != address) is { } route)
+        {
+            _routes[address] = route;
+        }
+
+        return _cluster.Members.FindNew(address) is { Store: var store }
+            ? new(store, _cluster.Members.Servers) { Address = address }
+            : null;
     }
+
+    /// <summary>Returns the number of a replica.</summary>
+    /// <exception cref="CommandFailedException">The name fits no replica, or several.</exception>
+    public int FindSlot(ReplicaName name, ConfigurationRecord record) =>
+        name.Find(record, slot => ReachedAt(record.Configuration, slot));
 
     /// <summary>Returns the store of a node; null if there are no credentials for nodes.</summary>
     public NewMember? FindNode(string address) =>
@@ -85,15 +104,16 @@ internal sealed class DirectService : IRegisterService
     {
         try
         {
+            var routes = new ConcurrentDictionary<string, string>();
             var cluster = await ClusterSlots.OpenAsync(
                 Find(settings),
-                FindOthers(settings),
+                (given, address, slot) => FindOthers(settings)(given, routes.GetValueOrDefault(address, address), slot),
                 settings.AllowSharedServer,
                 cancellationToken,
                 settings.ClusterId,
                 ConnectPatience.Stragglers,
                 remedies ?? Remedies);
-            return new DirectService(cluster, settings, catalog);
+            return new DirectService(cluster, settings, catalog, routes);
         }
         catch (ClusterException failure)
         {
@@ -141,6 +161,9 @@ internal sealed class DirectService : IRegisterService
         : settings.Joining is { } text && FindStore(settings, text, slot) is { } joining && joining.Address == address
             ? joining
             : DatabaseStores.Find(given, address, slot);
+
+    private string? ReachedAt(Configuration configuration, int slot) =>
+        _cluster.Open(configuration)[slot]?.Store?.Address;
 
     /// <summary>
     /// Returns the store at an address or a connection string; null if there are no credentials for it.

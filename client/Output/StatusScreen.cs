@@ -52,7 +52,7 @@ internal static class StatusScreen
             ?
             [
                 "What to do: remove the causes above. If a standby was promoted, check whether it can be trusted:",
-                $"caspaxos cluster confirm-promotion --slot {slot}",
+                $"caspaxos cluster confirm-promotion --replica {slot}",
                 Runbook,
             ]
             : [$"What to do: remove the causes above, and {StartThem}", Runbook];
@@ -69,7 +69,7 @@ internal static class StatusScreen
         [var first, ..] =>
         [
             "What to do: remove the cause, or start the replica again with its own data. Stop no other one meanwhile.",
-            $"If its data is lost: caspaxos cluster replace --slot {first.Slot} --with ADDRESS",
+            $"If its data is lost: caspaxos cluster replace --replica {first.Slot} --with ADDRESS",
         ],
     };
 

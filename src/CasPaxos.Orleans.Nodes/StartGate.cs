@@ -13,7 +13,7 @@ internal sealed class StartGate(CasPaxosClusterOptions cluster, CasPaxosOptions 
 
     private string HowToReplace =>
         $"To do so, stop this silo, move the files in {cluster.DataDirectory} to another place, and start it again. " +
-        $"Then run 'caspaxos cluster replace --slot N --with {Address}'. 'caspaxos cluster show' names the replica.";
+        $"Then run 'caspaxos cluster replace --replica {Address} --with {Address}'.";
 
     private string HowToSalvage =>
         "If no majority of the replicas is intact, keep the files, and save their registers with 'caspaxos salvage " +

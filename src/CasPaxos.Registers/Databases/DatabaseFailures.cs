@@ -8,8 +8,8 @@ internal static class DatabaseFailures
 {
     /// <summary>The remedy for a database that will not serve again.</summary>
     public const string HowToRefill =
-        "Running silos bring it back by themselves. If they do not, run 'caspaxos cluster refill --slot' with its " +
-        "number. If promotions have left no quorum, use 'caspaxos cluster confirm-promotion' first.";
+        "Running silos bring it back by themselves. If they do not, run 'caspaxos cluster refill --replica' with " +
+        "its address. If promotions have left no quorum, use 'caspaxos cluster confirm-promotion' first.";
 
     /// <summary>True for what drivers throw, besides their own exceptions, if a connection has failed.</summary>
     public static bool IsConnectionTrouble(Exception failure) => failure is TimeoutException

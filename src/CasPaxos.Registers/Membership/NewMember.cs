@@ -16,8 +16,8 @@ internal sealed class NewMember(ISlotStore store, SlotServers servers) : IDispos
 
     public ISlotStore Store => store;
 
-    /// <summary>See <see cref="Member.Address"/>.</summary>
-    public string Address => store.Address;
+    /// <summary>See <see cref="Member.Address"/>. This process may reach the store by another one.</summary>
+    public string Address { get; init; } = store.Address;
 
     /// <summary>What the check of the store has found; null before it.</summary>
     public SlotFacts? Facts { get; private set; }
@@ -48,7 +48,7 @@ internal sealed class NewMember(ISlotStore store, SlotServers servers) : IDispos
             (Facts, _name) = (found.In(slot), $"Replica {slot}");
             if ((_spent = Refill.FindSpent(store, Facts, current)) is not null)
             {
-                return new Member(Surroundings.NewGuid(), store.Address);
+                return new Member(Surroundings.NewGuid(), Address);
             }
         }
 
@@ -178,7 +178,7 @@ internal sealed class NewMember(ISlotStore store, SlotServers servers) : IDispos
                     $"data, clear it: {facts.HowToClear}.");
         }
 
-        return new Member(incarnation, store.Address);
+        return new Member(incarnation, Address);
     }
 
     private string Name(string message) => SlotFacts.Rename(message, _name);

@@ -55,7 +55,7 @@ internal sealed class PromotionConfirmation(IReadOnlyList<ISlotStore> stores, Fi
         {
             throw new ClusterException(
                 "The other replicas are a quorum, so a refill risks no loss: " +
-                $"'caspaxos cluster refill --slot {slot}'.");
+                $"'caspaxos cluster refill --replica {slot}'.");
         }
 
         using var opened = new OpenedMembers(found, new SlotServers(sharingAllowed: true));

@@ -28,7 +28,7 @@ public sealed class DirectFailureTests(PostgresFixture postgres)
             Assert.Contains("Warning: Replica 1", status.Text);
             Assert.Contains("No replica may stop.", shown.Text);
             Assert.Matches("NEEDS ATTENTION: 2 of 3 replicas serve(?s:.*)Replica 1 does not serve", shown.Text);
-            Assert.Contains("cluster replace --slot 1", shown.Text);
+            Assert.Contains("cluster replace --replica 1", shown.Text);
             Assert.DoesNotMatch("Warning: Replica 1|FLOOR|Slot", shown.Text);
             Assert.Matches(@"2 of 3 replicas serve(?s:.*)\nREPLICA  SERVES .*VERSION FLOOR", details.Text);
             Assert.Matches(@"2 of 3 replicas serve(?s:.*)\nREPLICA  SERVES .*VERSION FLOOR", status.Text);

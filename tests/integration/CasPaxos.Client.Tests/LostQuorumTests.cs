@@ -26,7 +26,7 @@ public sealed class LostQuorumTests
 
         Assert.Equal((4, 4, 4, 6), (promoted.ExitCode, shown.ExitCode, json.ExitCode, none.ExitCode));
         Assert.Contains("quorum: NO (1 of 3 replicas serve", promoted.Text);
-        Assert.Contains("caspaxos cluster confirm-promotion --slot 1", promoted.Errors);
+        Assert.Contains("caspaxos cluster confirm-promotion --replica 1", promoted.Errors);
         Assert.Matches(
             "(?s)NO QUORUM: 1 of 3 replicas serve.*Replica 2 does not serve.*What to do: .*start .*SERVES", shown.Text);
         Assert.Equal((false, "unavailable"), (json.Json.GetProperty("quorum").GetBoolean(), json.Field("outcome")));

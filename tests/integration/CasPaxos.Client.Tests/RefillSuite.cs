@@ -153,6 +153,41 @@ public abstract class RefillSuite(DatabaseProduct product)
 
 public sealed class RefillOnPostgres() : RefillSuite(DatabaseProduct.Postgres)
 {
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task A_refill_by_address_goes_through_the_operator_s_tunnel_and_can_be_repeated()
+    {
+        await using var cluster = await StartAsync(DatabaseProduct.Postgres, count: 3);
+        await using var tunnel = new TcpProxy(cluster[1].Port);
+        await cluster.SucceedAsync("put", "kept", "v");
+        string recorded;
+        await using (var closed = new TcpProxy(cluster[1].Port))
+        {
+            recorded = $"127.0.0.1:{closed.Port}";
+            await cluster.SucceedAsync(
+                "cluster", "readdress", "--replica", cluster.OwnerOf(1), "--to", Through(closed));
+        }
+
+        await cluster[1].PromoteAsync();
+        cluster.Direct = [0, 2];
+        string[] refill = ["cluster", "refill", "--ignore-silos", "--direct", Through(tunnel), "--replica"];
+
+        await cluster.RefuseAsync(
+            "a refill risks no loss",
+            ["cluster", "confirm-promotion", "--direct", Through(tunnel), "--replica", recorded]);
+        await cluster.SucceedAsync([.. refill, $"127.0.0.1:{tunnel.Port}"]);
+        var repeated = await cluster.SucceedAsync([.. refill, recorded]);
+
+        Assert.Equal(1, await cluster[1].CountRegistersAsync(Database, "kept"));
+        Assert.Equal(0, await cluster[1].CountFormerAsync(Database));
+        Assert.Contains("already made this replacement", repeated.Errors, StringComparison.Ordinal);
+        Assert.Contains($"{recorded}/{Database}", repeated.Text, StringComparison.Ordinal);
+        Assert.DoesNotContain($":{tunnel.Port}/", repeated.Text, StringComparison.Ordinal);
+
+        string Through(TcpProxy proxy) =>
+            cluster.OwnerOf(1).Replace($"={cluster[1].Port}", $"={proxy.Port}", StringComparison.Ordinal);
+    }
+
     /// <summary>A view in MySQL names its table, and so shows the new one.</summary>
     [Fact]
     [Trait("Category", "Slow")]

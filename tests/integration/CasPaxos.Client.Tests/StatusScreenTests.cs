@@ -42,7 +42,7 @@ public sealed class StatusScreenTests
     {
         var lines = Show(lacksQuorum: true, warnings: [], null, DatabaseFailures.HowToRefill, other);
 
-        Assert.Equal(isAdvised, lines.Contains("caspaxos cluster confirm-promotion --slot 1"));
+        Assert.Equal(isAdvised, lines.Contains("caspaxos cluster confirm-promotion --replica 1"));
     }
 
     [Fact]

@@ -4,19 +4,20 @@ namespace CasPaxos.Client.Tests;
 /// <summary>Messages that need no server.</summary>
 public sealed class UsageTests
 {
-    private static readonly string[] Commands =
-    [
-        "get", "put", "create", "cas", "delete", "incr", "append", "list", "status", "context", "bench",
-        "import-adonet",
-    ];
-
     [Fact]
     public async Task The_help_names_every_command_the_exit_codes_and_examples()
     {
         var help = await Cli.RunAsync(["--help"]);
 
         Assert.Equal(0, help.ExitCode);
-        Assert.All(Commands, command => Assert.Contains($"  {command} ", help.Text));
+        var listed = help.Text.Split("Everyday commands:")[1].Split("Options:")[0].Split("Further commands");
+        var everyday = listed[0].Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => line[..22].Trim());
+        var further = listed[1].Split('\n', StringSplitOptions.RemoveEmptyEntries).Skip(1)
+            .SelectMany(line => line[22..].Split(", "));
+        Assert.Equal(12, everyday.Count());
+        Assert.Equal(
+            CommandLineProgram.CreateRoot().Subcommands.Select(command => command.Name).Order(),
+            everyday.Concat(further).Order());
         Assert.Contains("Exit codes:", help.Text);
         Assert.Contains("Examples:", help.Text);
         Assert.DoesNotContain("caspaxos-cli", help.Text);

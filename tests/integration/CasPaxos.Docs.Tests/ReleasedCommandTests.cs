@@ -90,7 +90,8 @@ public sealed partial class ReleasedCommandTests
 
     /// <summary>Does the same for the commands themselves, since a page may list a shared option only once.</summary>
     private static IEnumerable<string> NamesOf(Command command, string path) => command.Options
-        .SelectMany(option => option.Aliases.Append(option.Name)).Select(name => $"{path} {name}")
+        .SelectMany(option => option.Aliases.Append(option.Name))
+        .SelectMany(name => new[] { $"{path} {name}", $"Shared options {name}" })
         .Concat(command.Subcommands.SelectMany(one => NamesOf(one, $"{path} {one.Name}")));
 
     [GeneratedRegex(

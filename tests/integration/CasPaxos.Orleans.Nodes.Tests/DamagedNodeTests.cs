@@ -45,7 +45,7 @@ public sealed class DamagedNodeTests
         await Eventually.HoldsAsync(() => Task.FromResult(
             cluster.Silos[0].ReadLog().Contains(advice, StringComparison.Ordinal)));
         Assert.Contains(
-            $"caspaxos cluster replace --slot N --with {cluster.Nodes[0].OriginalString}",
+            $"replace --replica {cluster.Nodes[0].OriginalString} --with {cluster.Nodes[0].OriginalString}",
             cluster.Silos[0].ReadLog(),
             StringComparison.Ordinal);
     }
