@@ -18,18 +18,8 @@ builder.Host.UseOrleans(silo =>
     silo.AddCasPaxosStateUpgrade<TransferV1, Transfer>(old => old.Upgrade());
     silo.AddCasPaxosStateUpgrade<StatementV1, Statement>(old => old.Upgrade());
 
-    if (databases.Length == 0)
-    {
-        // The silos store the state themselves. This line is all that they need for it.
-        silo.UseCasPaxosCluster(builder.Configuration.GetSection("CasPaxos:Cluster"));
-        return;
-    }
-
-    // With Orleans' ADO.NET providers, these lines would be similar, but with one database instead of three.
-    silo.UseCasPaxosClustering(options => databases.ToList().ForEach(options.ConnectionStrings.Add));
-    silo.AddCasPaxos(options => databases.ToList().ForEach(one => options.Slots.Add(new() { ConnectionString = one })));
-    silo.AddCasPaxosGrainStorageAsDefault();
-    silo.UseCasPaxosReminders();
+    // The replicas are these databases, or else the nodes in the section CasPaxos:Cluster.
+    silo.UseCasPaxosCluster(cluster => Array.ForEach(databases, cluster.Databases.Add));
 });
 
 var app = builder.Build();

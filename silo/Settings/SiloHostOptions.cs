@@ -39,7 +39,7 @@ public sealed class SiloHostOptions
 
     /// <summary>
     /// Where the membership of the Orleans cluster is stored. Default <see cref="ClusteringKind.Nodes"/> if
-    /// <c>CasPaxos:Cluster</c> has nodes, otherwise <see cref="ClusteringKind.Localhost"/>.
+    /// <c>CasPaxos:Cluster</c> has nodes or databases, otherwise <see cref="ClusteringKind.Localhost"/>.
     /// </summary>
     public ClusteringKind Clustering { get; set; } = ClusteringKind.Localhost;
 

@@ -147,7 +147,8 @@ internal static class SiloSettings
         SiloHostOptions options, IConfiguration cluster, IConfiguration configuration, List<string> errors)
     {
         const string Clustering = nameof(options.Clustering);
-        var hasNodes = cluster.GetSection(nameof(CasPaxosClusterOptions.Nodes)).GetChildren().Any();
+        var hasNodes = cluster.GetSection(nameof(CasPaxosClusterOptions.Nodes)).GetChildren()
+            .Concat(cluster.GetSection(nameof(CasPaxosClusterOptions.Databases)).GetChildren()).Any();
         if (hasNodes && configuration[$"{SiloHostOptions.Section}:{Clustering}"] is null)
         {
             options.Clustering = ClusteringKind.Nodes;
@@ -155,8 +156,8 @@ internal static class SiloSettings
         else if (hasNodes != (options.Clustering == ClusteringKind.Nodes))
         {
             errors.Add(hasNodes
-                ? $"{SiloHostOptions.Section}:{Clustering}: is {options.Clustering}, but {ClusterSection} has nodes, " +
-                    "which store the membership too. Remove one of the two settings."
+                ? $"{SiloHostOptions.Section}:{Clustering}: is {options.Clustering}, but {ClusterSection} has " +
+                    "replicas, which store the membership too. Remove one of the two settings."
                 : $"{ClusterSection}:{nameof(CasPaxosClusterOptions.Nodes)}: is missing, but {Clustering} is " +
                     $"{nameof(ClusteringKind.Nodes)}. List the addresses of all nodes.");
         }
@@ -166,6 +167,10 @@ internal static class SiloSettings
             if (!string.IsNullOrEmpty(configuration[Nodes]))
             {
                 errors.Add($"{Nodes}: is a single value, but must be a list, such as [ \"http://db0:7070\" ].");
+            }
+            else if (!string.IsNullOrEmpty(cluster[nameof(CasPaxosClusterOptions.Databases)]))
+            {
+                errors.Add($"{ClusterSection}:Databases: is a single value, but must be a list of connection strings.");
             }
             else if (cluster[nameof(CasPaxosClusterOptions.Node)] is not null)
             {

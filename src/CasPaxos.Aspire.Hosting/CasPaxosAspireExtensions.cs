@@ -40,12 +40,9 @@ public static class CasPaxosAspireExtensions
         Add(builder, name, node => builder.AddProject(node, projectPath, launchProfileName: null), configure);
 #pragma warning restore CS0618
 
-    /// <summary>Gives an Orleans client the nodes and the secret of clients, and starts it after the nodes.</summary>
+    /// <summary>Gives an Orleans client the section <c>CasPaxos:Cluster</c>, and starts it after the silos.</summary>
     /// <typeparam name="T">The kind of the client.</typeparam>
-    /// <param name="builder">
-    /// The client. It must call <c>UseCasPaxosCluster</c> in <c>UseOrleansClient</c>. If the replicas are in databases,
-    /// it gets those in the section <c>Orleans:Clustering</c> instead, and calls only <c>UseOrleansClient</c>.
-    /// </param>
+    /// <param name="builder">The client. It calls <c>UseCasPaxosCluster</c> in <c>UseOrleansClient</c>.</param>
     /// <param name="cluster">The cluster.</param>
     public static IResourceBuilder<T> WithReference<T>(
         this IResourceBuilder<T> builder, IResourceBuilder<CasPaxosClusterResource> cluster)

@@ -33,30 +33,26 @@ public sealed class CasPaxosClusterResource : Resource
         }
     }
 
-    /// <summary>Adds the settings of a client. Without nodes, it finds the silos in the databases.</summary>
+    /// <summary>Adds the settings of a client. On databases, it needs no code for them.</summary>
     internal void DescribeToClient(EnvironmentCallbackContext context)
     {
-        if (Databases.Count == 0)
-        {
-            Describe(context);
-            return;
-        }
-
-        context.EnvironmentVariables["Orleans__Clustering__ProviderType"] = "CasPaxos";
+        Describe(context);
         foreach (var (number, database) in Databases.Index())
         {
+            context.EnvironmentVariables["Orleans__Clustering__ProviderType"] = "CasPaxos";
             context.EnvironmentVariables[$"Orleans__Clustering__ConnectionStrings__{number}"] = database;
-        }
-
-        if (context.ExecutionContext.IsRunMode)
-        {
-            context.EnvironmentVariables["Orleans__Clustering__AllowSharedServer"] = "true";
         }
     }
 
     /// <summary>Adds the settings that silos and clients share.</summary>
     internal void Describe(EnvironmentCallbackContext context)
     {
+        foreach (var (number, database) in Databases.Index())
+        {
+            context.EnvironmentVariables[$"CasPaxos__Cluster__Databases__{number}"] = database;
+        }
+
+        // With databases, this overrides connection strings that the project has in this list.
         foreach (var (number, address) in _addresses.Concat(Databases).Index())
         {
             context.EnvironmentVariables[$"CasPaxos__Cluster__Nodes__{number}"] = address;

@@ -64,8 +64,7 @@ public sealed class CasPaxosLogConsistencyOptions : DirectRegisterOptions, IStor
             if (!options.HasDatabases && !known.IsService(typeof(IRegisterClient)))
             {
                 errors.AddError(
-                    "there are none, and the silo has no register service. Name databases, or call " +
-                    "UseCasPaxosCluster or AddCasPaxos.",
+                    $"there are none, and the silo has no register service. {ProviderSections.HowToAddService}",
                     nameof(ConnectionStrings));
             }
 

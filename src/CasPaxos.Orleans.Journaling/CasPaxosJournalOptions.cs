@@ -24,8 +24,7 @@ public sealed class CasPaxosJournalOptions : DirectRegisterOptions
             if (!options.HasDatabases && !known.IsService(typeof(IRegisterClient)))
             {
                 errors.AddError(
-                    "there are none, and the silo has no register service. Name databases, or call " +
-                    "UseCasPaxosCluster or AddCasPaxos.",
+                    $"there are none, and the silo has no register service. {ProviderSections.HowToAddService}",
                     nameof(ConnectionStrings));
             }
 

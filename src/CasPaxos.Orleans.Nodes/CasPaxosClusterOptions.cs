@@ -6,16 +6,23 @@ using CasPaxos.Sqlite;
 namespace CasPaxos.Orleans;
 
 /// <summary>
-/// The settings of a cluster that stores its own state: section <c>CasPaxos:Cluster</c>. A node is a silo that has the
-/// store of one slot. Silos without a slot need only <see cref="Nodes"/> and <see cref="ClusterSecrets"/>.
+/// The settings of a cluster: section <c>CasPaxos:Cluster</c>. Its replicas are in <see cref="Databases"/>, or on
+/// <see cref="Nodes"/>. A node is a silo that has the store of one replica.
 /// </summary>
 public sealed class CasPaxosClusterOptions
 {
     /// <summary>
+    /// The connection strings of the databases that hold the replicas, in the same order on every silo; 1 to 9. For
+    /// another product than PostgreSQL, each names its driver, as in
+    /// <c>Invariant=MySql.Data.MySqlConnector;Server=db0;Database=app</c>. Set either this or <see cref="Nodes"/>.
+    /// </summary>
+    [Redact]
+    public IList<string> Databases { get; } = [];
+
+    /// <summary>
     /// The addresses of the seed nodes, such as <c>http://db0:7070</c>; 1 to 9. A new cluster lists its first members.
-    /// Later, one present member is enough, because it names all others. For a replica in a database, use its
-    /// connection string instead of an address. If <see cref="CasPaxosOptions.Slots"/> is set, only addresses are
-    /// needed here.
+    /// Later, one present member is enough, because it names all others. If some of its replicas are in databases, list
+    /// their connection strings here too.
     /// </summary>
     [Redact]
     public IList<string> Nodes { get; } = [];
@@ -42,8 +49,8 @@ public sealed class CasPaxosClusterOptions
 
     /// <summary>
     /// Secrets with which silos and nodes authenticate each other: random text of 32 characters or more, the same on
-    /// every silo. 1 or 2; none only with <see cref="Tls"/>. To replace a secret, first add the new one on every silo,
-    /// then remove the old one.
+    /// every silo. 1 or 2; none only with <see cref="Tls"/>, or with <see cref="Databases"/> and a silo that no other
+    /// machine can reach. To replace a secret, first add the new one on every silo, then remove the old one.
     /// </summary>
     [Redact]
     public IList<string> ClusterSecrets { get; } = [];
@@ -131,7 +138,8 @@ public sealed class CasPaxosClusterOptions
 
     /// <summary>
     /// The directory of the grains that name none: <c>Orleans</c> or <c>Registers</c>. Default null: the one that the
-    /// cluster has recorded, and <c>Orleans</c> for a new cluster. To change it, stop all silos first.
+    /// cluster has recorded, and <c>Orleans</c> for a new cluster. With <see cref="Databases"/>, give
+    /// <c>Registers</c> to every silo. To change it, stop all silos first.
     /// <c>UseCasPaxosGrainDirectoryAsDefault</c> always means <c>Registers</c>. Only for <c>UseCasPaxosCluster</c>.
     /// </summary>
     public GrainDirectoryKind? GrainDirectory { get; set; }
@@ -152,7 +160,10 @@ public sealed class CasPaxosClusterOptions
     };
 
     /// <summary>True if <see cref="Node"/> is in <see cref="Nodes"/> only because this node can be a spare.</summary>
-    internal bool IsUnlisted { get; private set; }
+    internal bool IsUnlisted { get => field && Node is not null; private set; }
+
+    /// <summary>The addresses or connection strings of the replicas, from the list that is set.</summary>
+    internal IList<string> Replicas => Databases.Count > 0 ? Databases : Nodes;
 
     /// <summary>The address on which this node listens.</summary>
     internal EndPoint EndPoint => Listen is null ? ListenAddress.Of(new Uri(Node!)) : ListenAddress.Read(Listen)!;
@@ -160,7 +171,7 @@ public sealed class CasPaxosClusterOptions
     /// <summary>Adds a spare to its own nodes, so that all silos can have the same list in their settings.</summary>
     internal void ListSpare()
     {
-        if (CanBeSpare && Nodes.Count > 0 && Node is { } own && IsAddress(own) && !Nodes.Contains(own))
+        if (CanBeSpare && Nodes.Count > 0 && Node is { } own && ReplicaLists.IsAddress(own) && !Nodes.Contains(own))
         {
             Nodes.Add(own);
             IsUnlisted = true;
@@ -172,7 +183,7 @@ public sealed class CasPaxosClusterOptions
     {
         if (registers.Slots.Count == 0)
         {
-            for (var slot = 0; slot < Nodes.Count; slot++)
+            for (var slot = 0; slot < Replicas.Count; slot++)
             {
                 registers.Slots.Add(SlotOf(slot));
             }
@@ -196,12 +207,7 @@ public sealed class CasPaxosClusterOptions
         : registers.Slots.Index().Where(slot => slot.Item.Node == Node).Select(slot => (int?)slot.Index)
             .FirstOrDefault();
 
-    private CasPaxosSlotOptions SlotOf(int number) => IsAddress(Nodes[number])
-        ? new CasPaxosSlotOptions { Node = Nodes[number] }
-        : new CasPaxosSlotOptions { ConnectionString = Nodes[number] };
-
-    /// <summary>Returns true for the address of a node, and false for a connection string.</summary>
-    internal static bool IsAddress(string text) =>
-        text.StartsWith("http://", StringComparison.OrdinalIgnoreCase)
-        || text.StartsWith("https://", StringComparison.OrdinalIgnoreCase);
+    private CasPaxosSlotOptions SlotOf(int number) => ReplicaLists.IsAddress(Replicas[number])
+        ? new CasPaxosSlotOptions { Node = Replicas[number] }
+        : new CasPaxosSlotOptions { ConnectionString = Replicas[number] };
 }

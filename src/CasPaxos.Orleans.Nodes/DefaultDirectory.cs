@@ -43,7 +43,8 @@ internal sealed partial class DefaultDirectory(IServiceProvider services, bool i
     /// <exception cref="OrleansConfigurationException">Running silos have the other directory.</exception>
     public async Task ChooseAsync(CancellationToken cancellationToken)
     {
-        var asked = services.GetRequiredService<IOptions<CasPaxosClusterOptions>>().Value.GrainDirectory;
+        var cluster = services.GetRequiredService<IOptions<CasPaxosClusterOptions>>().Value;
+        var asked = cluster.GrainDirectory;
         var added = services.GetKeyedService<IGrainDirectory>(Name);
         if (asked is { } ignored
             && (added is CasPaxosGrainDirectory ? asked != GrainDirectoryKind.Registers : isReplaced))
@@ -61,7 +62,9 @@ internal sealed partial class DefaultDirectory(IServiceProvider services, bool i
         var chosen = asked ?? GrainDirectoryKind.Registers; // With another membership, nothing records a choice.
         if (services.GetRequiredService<IMembershipTable>() is CasPaxosMembershipTable table)
         {
-            chosen = await AgreeAsync(table, asked, cancellationToken);
+            // The table of silos with UseCasPaxosClustering looks like one that records Registers, although they record
+            // nothing. They have no Nodes either.
+            chosen = await AgreeAsync(table, asked, mayBeUnrecorded: cluster.Nodes.Count == 0, cancellationToken);
             table.UsesOrleansDirectory = chosen == GrainDirectoryKind.Orleans;
         }
 
@@ -110,7 +113,7 @@ internal sealed partial class DefaultDirectory(IServiceProvider services, bool i
     /// changing it, but it takes a while to be sure of their death.
     /// </summary>
     private async Task<GrainDirectoryKind> AgreeAsync(
-        CasPaxosMembershipTable table, GrainDirectoryKind? asked, CancellationToken cancellationToken)
+        CasPaxosMembershipTable table, GrainDirectoryKind? asked, bool mayBeUnrecorded, CancellationToken stop)
     {
         var self = services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
         var settings = services.GetRequiredService<ProbeSettings>();
@@ -121,38 +124,40 @@ internal sealed partial class DefaultDirectory(IServiceProvider services, bool i
         {
             Counts = static status => status != SiloStatus.Dead,
             PauseLimit = limit,
-            HasEndedAsync = (silo, stop) => KilledCluster.RefusesAsync(settings, silo, stop),
+            HasEndedAsync = (silo, token) => KilledCluster.RefusesAsync(settings, silo, token),
         };
-        for (var waited = TimeSpan.Zero; ; await Task.Delay(LookAgain, cancellationToken))
+        for (var waited = TimeSpan.Zero; ; await Task.Delay(LookAgain, stop))
         {
             try
             {
-                var record = await table.ReadRecordAsync(cancellationToken);
+                var record = await table.ReadRecordAsync(stop);
                 var recorded = record is { UsesOrleansDirectory: false }
                     ? GrainDirectoryKind.Registers
                     : GrainDirectoryKind.Orleans;
-                if (asked is null || asked == recorded || record?.Living.ToList() is not [_, ..] living)
+                var expected = asked ?? (mayBeUnrecorded ? GrainDirectoryKind.Orleans : recorded);
+                if (expected == recorded || record?.Living.ToList() is not [_, ..] living)
                 {
                     return asked ?? recorded;
                 }
 
                 var listen = await Task.WhenAll(
-                    living.Select(silo => KilledCluster.ListensAsync(silo.Address, cancellationToken)));
+                    living.Select(silo => KilledCluster.ListensAsync(silo.Address, stop)));
 
                 // If the table has changed, a restarted silo with the new directory may be the one that listens.
-                var isSame = record.Version == (await table.ReadRecordAsync(cancellationToken))?.Version;
+                var isSame = record.Version == (await table.ReadRecordAsync(stop))?.Version;
                 if ((isSame && listen.Contains(true)) || (waited += LookAgain) > waitMax)
                 {
                     throw new OrleansConfigurationException(
-                        $"This silo asks for the grain directory {asked}, but the cluster uses {recorded}, and these " +
-                        $"silos run: {string.Join(", ", living.Select(static silo => silo.Silo))}. Grains would be " +
-                        "activated twice. To change the directory, stop all silos first. Otherwise remove " +
-                        "CasPaxos:Cluster:GrainDirectory or UseCasPaxosGrainDirectoryAsDefault from this one. With " +
+                        $"This silo asks for the grain directory {expected}, but the cluster uses {recorded}, and " +
+                        $"these silos run: {string.Join(", ", living.Select(static silo => silo.Silo))}. Grains " +
+                        "would be activated twice. To change the directory, or to replace UseCasPaxosClustering, " +
+                        "stop all silos first. Otherwise remove CasPaxos:Cluster:GrainDirectory or " +
+                        "UseCasPaxosGrainDirectoryAsDefault from this one. With Databases or " +
                         $"PlaceGrainsInCallerZone, set GrainDirectory to {recorded} instead.");
                 }
 
-                await table.RequestHeartbeatsAsync(cancellationToken);
-                await killed.LookAsync(cancellationToken);
+                await table.RequestHeartbeatsAsync(stop);
+                await killed.LookAsync(stop);
             }
             catch (RegisterGrainException failure)
             {

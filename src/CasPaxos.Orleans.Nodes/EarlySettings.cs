@@ -19,30 +19,17 @@ internal static class EarlySettings
         }
     }
 
-    /// <summary>An empty variable or JSON's null becomes null, on which code would fail before any check.</summary>
-    public static void ReplaceNulls(CasPaxosClusterOptions options)
-    {
-        for (var index = 0; index < options.Nodes.Count; index++)
-        {
-            options.Nodes[index] ??= "";
-        }
-    }
-
-    /// <summary>An empty entry would be taken for the connection string of a database.</summary>
-    /// <exception cref="OrleansConfigurationException">An entry of the nodes is empty.</exception>
-    public static void ThrowIfNodeIsEmpty(CasPaxosClusterOptions options)
+    /// <summary>Orleans opens the replicas first, and their errors would not name the entries of these lists.</summary>
+    /// <exception cref="OrleansConfigurationException">An entry of the lists cannot be used.</exception>
+    public static void ThrowIfListIsInvalid(CasPaxosClusterOptions options, IServiceProvider services)
     {
         var errors = new ValidateOptionsResultBuilder();
-        foreach (var (index, _) in options.Nodes.Index().Where(static node => string.IsNullOrWhiteSpace(node.Item)))
-        {
-            errors.AddError(
-                "is empty. Set it to the address of a node, such as http://db0:7070.",
-                $"{nameof(options.Nodes)}:{index}");
-        }
-
+        errors.CheckLists(options.Nodes, options.Databases);
+        errors.CheckDatabases(nameof(options.Databases), options.Databases.Index(), services);
         if (errors.Build() is { Failed: true } wrong)
         {
-            throw OptionsCheck.ToException([new(Options.DefaultName, typeof(CasPaxosClusterOptions), wrong.Failures)]);
+            throw OptionsCheck.ToException(
+                [new(Options.DefaultName, typeof(CasPaxosClusterOptions), wrong.Failures.Select(Redaction.Apply))]);
         }
     }
 }

@@ -38,7 +38,8 @@ internal sealed class LocalhostSettings(string dataDirectory, IConfiguration hos
     /// <exception cref="OrleansConfigurationException">Other code has described a cluster too.</exception>
     public void Check(CasPaxosClusterOptions options)
     {
-        if (options is not { Nodes: [Address], Node: Address } || options.DataDirectory != dataDirectory)
+        if (options is not { Nodes: [Address], Node: Address, Databases: [] }
+            || options.DataDirectory != dataDirectory)
         {
             throw new OrleansConfigurationException(
                 "UseCasPaxosLocalhostCluster describes the whole cluster, but other code sets its nodes or its " +

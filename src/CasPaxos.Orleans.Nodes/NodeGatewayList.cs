@@ -29,7 +29,7 @@ internal sealed partial class NodeGatewayList(
         var cluster = options.CurrentValue;
         cluster.Tls?.WatchFiles(loggers);
         return new GatewayClient(
-            [.. cluster.Nodes.Select(node => new Uri(node))],
+            [.. cluster.Addresses.Select(node => new Uri(node))],
             cluster.ToPeerOptions(() => [.. options.CurrentValue.ClientSecrets]));
     });
 

@@ -18,16 +18,7 @@ internal sealed class NodeOptionsValidator(IOptions<CasPaxosOptions> registers, 
     public ValidateOptionsResult Validate(string? name, CasPaxosClusterOptions options)
     {
         var errors = new ValidateOptionsResultBuilder();
-        var listed = options.Nodes.Count - (options.IsUnlisted ? 1 : 0);
-        if (listed is 0 or > Configuration.SlotsMax)
-        {
-            errors.AddError(
-                $"there are {listed}; a cluster has 1 to {Configuration.SlotsMax} in this list, such as " +
-                $"http://db0:7070. Leave further nodes out, and give them {nameof(options.CanBeSpare)}.",
-                nameof(options.Nodes));
-        }
-
-        errors.CheckNodes(options.Nodes.Where(CasPaxosClusterOptions.IsAddress), options.Nodes, options.Tls);
+        CheckReplicas(options, registers.Value, errors);
         CheckNode(options, registers.Value, errors);
         CheckHealing(options, errors);
         if (options.GrainDirectory is { } directory && !Enum.IsDefined(directory))
@@ -44,7 +35,7 @@ internal sealed class NodeOptionsValidator(IOptions<CasPaxosOptions> registers, 
         errors.Within(options.StopDelayMax, TimeSpan.Zero, TimeSpan.FromDays(1), nameof(options.StopDelayMax));
         ConnectionGuardOptions.Check(options.ClusterSecrets, nameof(options.ClusterSecrets), errors);
         ConnectionGuardOptions.Check(options.ClientSecrets, nameof(options.ClientSecrets), errors);
-        if (options is { ClusterSecrets.Count: 0, Tls: null })
+        if (options is { ClusterSecrets.Count: 0, Tls: null, Databases.Count: 0 })
         {
             errors.AddError(
                 "there are none, so nodes could not authenticate each other. Create a secret with " +
@@ -73,6 +64,32 @@ internal sealed class NodeOptionsValidator(IOptions<CasPaxosOptions> registers, 
         }
 
         return errors.Build();
+    }
+
+    private static void CheckReplicas(
+        CasPaxosClusterOptions options, CasPaxosOptions registers, ValidateOptionsResultBuilder errors)
+    {
+        var listed = options.Nodes.Count - (options.IsUnlisted ? 1 : 0);
+        if (options.Databases.Count == 0 && listed is 0 or > Configuration.SlotsMax)
+        {
+            errors.AddError(
+                $"there are {listed}; a cluster has 1 to {Configuration.SlotsMax} in this list, such as " +
+                "http://db0:7070. " + (listed == 0
+                    ? $"For replicas in databases, list their connection strings in {nameof(options.Databases)}."
+                    : $"Leave further nodes out, and give them {nameof(options.CanBeSpare)}."),
+                nameof(options.Nodes));
+        }
+
+        errors.CheckLists(options.Nodes, options.Databases);
+        errors.CheckDatabaseCount(options.Databases);
+        errors.CheckNodes(options.Nodes.Where(ReplicaLists.IsAddress), options.Nodes, options.Tls);
+        var slots = registers.Slots.Select(static slot => slot.ConnectionString ?? slot.Node);
+        if (options.Databases.Count > 0 && !options.Databases.SequenceEqual(slots))
+        {
+            errors.AddError(
+                $"differs from the {nameof(registers.Slots)} of the register service. Remove one of the two lists.",
+                nameof(options.Databases));
+        }
     }
 
     private static IEnumerable<string> Bare(IList<string> secrets) => secrets.OfType<string>().Select(SecretForms.Bare);
@@ -117,6 +134,19 @@ internal sealed class NodeOptionsValidator(IOptions<CasPaxosOptions> registers, 
             errors.AddError(problem, nameof(options.ConfirmedCopy));
         }
 
+        if (options.Databases.Count > 0)
+        {
+            if ((options.Node ?? options.DataDirectory ?? options.Listen) is not null)
+            {
+                errors.AddError(
+                    $"is set, so this silo is no node. Remove {nameof(options.Node)}, " +
+                    $"{nameof(options.DataDirectory)} and {nameof(options.Listen)}.",
+                    nameof(options.Databases));
+            }
+
+            return;
+        }
+
         if (options.Node is null)
         {
             if (options.DataDirectory is not null || options.Listen is not null)
@@ -131,7 +161,7 @@ internal sealed class NodeOptionsValidator(IOptions<CasPaxosOptions> registers, 
             return;
         }
 
-        if (!options.Nodes.Contains(options.Node) || !CasPaxosClusterOptions.IsAddress(options.Node))
+        if (!options.Nodes.Contains(options.Node) || !ReplicaLists.IsAddress(options.Node))
         {
             errors.AddError(
                 $"'{Redaction.OfName(options.Node)}' is not one of the addresses in {nameof(options.Nodes)}. " +
@@ -163,21 +193,33 @@ internal sealed class NodeOptionsValidator(IOptions<CasPaxosOptions> registers, 
 }
 
 /// <summary>Checks the cluster settings of a client, and reports all invalid ones together.</summary>
-internal sealed class NodeClientOptionsValidator : IValidateOptions<CasPaxosClientClusterOptions>
+internal sealed class NodeClientOptionsValidator(IServiceProvider services)
+    : IValidateOptions<CasPaxosClientClusterOptions>
 {
     public ValidateOptionsResult Validate(string? name, CasPaxosClientClusterOptions options)
     {
         var errors = new ValidateOptionsResultBuilder();
-        if (options.Nodes.Count == 0)
+        if (options.Nodes.Count + options.Databases.Count == 0)
         {
             errors.AddError(
-                "there are none. Give the address of at least one node, such as http://db0:7070.",
+                "there are none. Give the address of at least one node, such as http://db0:7070. For replicas in " +
+                $"databases, list their connection strings in {nameof(options.Databases)}.",
                 nameof(options.Nodes));
         }
 
-        errors.CheckNodes(options.Nodes, options.Nodes, options.Tls);
+        errors.CheckLists(options.Nodes, options.Databases);
+        errors.CheckDatabaseCount(options.Databases);
+        errors.CheckDatabases(nameof(options.Databases), options.Databases.Index(), services);
+        errors.CheckNodes(
+            options.Addresses.Where(static node => !string.IsNullOrWhiteSpace(node)), options.Nodes, options.Tls);
+        var readsDatabases = !options.Addresses.Any() && options.Nodes.Count + options.Databases.Count > 0;
+        if (readsDatabases)
+        {
+            errors.CheckDatabases(nameof(options.Nodes), options.Nodes.Index(), services);
+        }
+
         ConnectionGuardOptions.Check(options.ClientSecrets, nameof(options.ClientSecrets), errors);
-        if (options is { ClientSecrets.Count: 0, Tls: null })
+        if (!readsDatabases && options is { ClientSecrets.Count: 0, Tls: null })
         {
             errors.AddError(
                 "there are none, but nodes return the gateways only to authenticated clients. Use one of the " +
@@ -193,6 +235,16 @@ internal sealed class NodeClientOptionsValidator : IValidateOptions<CasPaxosClie
 /// <summary>The checks that are the same for silos and clients.</summary>
 internal static class NodeAddresses
 {
+    public static void CheckDatabaseCount(this ValidateOptionsResultBuilder errors, IList<string> databases)
+    {
+        if (databases.Count > Configuration.SlotsMax)
+        {
+            errors.AddError(
+                $"there are {databases.Count}, but a cluster has at most {Configuration.SlotsMax}. Use three or five.",
+                nameof(CasPaxosClusterOptions.Databases));
+        }
+    }
+
     /// <summary>Reports invalid addresses, and addresses that occur more than once.</summary>
     public static void CheckNodes(
         this ValidateOptionsResultBuilder errors, IEnumerable<string> addresses, IList<string> all, NodeTls? tls)

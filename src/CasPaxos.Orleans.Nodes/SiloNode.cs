@@ -44,7 +44,7 @@ internal sealed partial class SiloNode
         IOptionsMonitor<CasPaxosClusterOptions> options, IServiceProvider services, ILoggerFactory loggers)
     {
         _cluster = options.CurrentValue;
-        EarlySettings.ThrowIfNodeIsEmpty(_cluster);
+        EarlySettings.ThrowIfListIsInvalid(_cluster, services);
         _services = services;
         _loggers = loggers;
         _logger = loggers.CreateLogger<SiloNode>();

@@ -28,7 +28,7 @@ public sealed class CasPaxosReminderOptions : DirectRegisterOptions
             if (!options.HasDatabases && !known.IsService(typeof(IRegisterClient)))
             {
                 errors.AddError(
-                    "there are none, and the silo has no register service. Name databases, or call AddCasPaxos.",
+                    $"there are none, and the silo has no register service. {ProviderSections.HowToAddService}",
                     nameof(ConnectionStrings));
             }
 

@@ -55,7 +55,7 @@ public sealed class CasPaxosStreamOptions
             var errors = new ValidateOptionsResultBuilder();
             if (!known.IsService(typeof(IRegisterClient)))
             {
-                errors.AddError("The silo has no register service. Call UseCasPaxosCluster or AddCasPaxos.");
+                errors.AddError($"The silo has no register service. {ProviderSections.HowToAddService}");
             }
 
             errors.Within(options.Queues, 1, SplitRules.QueuesMax, nameof(Queues));

@@ -105,14 +105,26 @@ public sealed class CasPaxosTestNodes : IAsyncDisposable
         }
     }
 
-    /// <summary>Makes a silo store everything on these nodes.</summary>
-    internal void Configure(ISiloBuilder silo) => silo.UseCasPaxosCluster(options =>
+    /// <summary>
+    /// Makes a silo store everything on these nodes. They replace the replicas in the application's own settings, whose
+    /// other parts, such as the grain directory, apply as in production.
+    /// </summary>
+    internal void Configure(ISiloBuilder silo) => silo.UseCasPaxosCluster(cluster => cluster
+        .Configure(static options => options.PauseLimit = TimeSpan.FromDays(1)) // A test may stand at a breakpoint.
+        .PostConfigure(ReplaceReplicas));
+
+    private void ReplaceReplicas(CasPaxosClusterOptions options)
     {
+        options.Databases.Clear();
+        options.Nodes.Clear();
         Array.ForEach(_addresses, address => options.Nodes.Add(address.OriginalString));
+        options.ClusterSecrets.Clear();
         options.ClusterSecrets.Add(_secret);
+        options.Node = options.DataDirectory = options.Listen = null;
+        options.Tls = null;
+        options.CanBeSpare = false;
         options.AllowSharedServer = true;
-        options.PauseLimit = TimeSpan.FromDays(1); // No silo is evicted because a test stands at a breakpoint.
-    });
+    }
 
     private async Task RestartAsync(Func<Task> stopSilos, Func<Task> deploy)
     {

@@ -21,8 +21,8 @@ internal sealed class CasPaxosOptionsValidator(IServiceProvider services) : IVal
         if (slots == 0 || slots > Configuration.SlotsMax + (mayBeSpare ? 1 : 0))
         {
             errors.AddError(
-                $"there are {slots} replicas, but a cluster has 1 to {Configuration.SlotsMax}. Name its databases " +
-                "here, or its nodes in CasPaxos:Cluster:Nodes.",
+                $"there are {slots} replicas, but a cluster has 1 to {Configuration.SlotsMax}. List them in " +
+                "CasPaxos:Cluster:Databases or CasPaxos:Cluster:Nodes.",
                 nameof(options.Slots));
         }
 

@@ -20,7 +20,7 @@ internal static class SettingsText
     private static readonly HashSet<string> Trimmed =
     [
         "Nodes", "Node", "Listen", "AdvertisedIPAddress", "HttpUrl", "OtlpEndpoint", "Certificate", "CertificatePath",
-        "CertificateKeyPath", "AuthorityPath",
+        "CertificateKeyPath", "AuthorityPath", "Databases",
     ];
 
     /// <summary>The files that this process has read, by their content.</summary>

@@ -16,6 +16,11 @@ internal static class FailoverHosting
 
     public static void AddToClient(IServiceCollection services)
     {
+        if (services.Any(static service => service.ServiceType == typeof(ZoneGateways.Connections)))
+        {
+            return;
+        }
+
         services.AddDefault<GatewayOptions>(static gateways => gateways.GatewayListRefreshPeriod = GatewayRefresh);
         services.AddSingleton<ZoneGateways.Connections>().Configure<ClientConnectionOptions>(
             static connections => connections.ConfigureConnection(ZoneGateways.Connections.Watch));

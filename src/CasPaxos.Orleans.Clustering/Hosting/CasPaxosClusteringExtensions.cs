@@ -14,6 +14,9 @@ using Orleans.Providers;
 
 [assembly: RegisterProvider("CasPaxos", "Clustering", "Silo", typeof(CasPaxosClusteringProvider))]
 [assembly: RegisterProvider("CasPaxos", "Clustering", "Client", typeof(CasPaxosClusteringProvider))]
+[assembly: RegisterProvider("CasPaxos", "GrainDirectory", "Client", typeof(CasPaxosSiloProvider))]
+[assembly: RegisterProvider("CasPaxos", "GrainStorage", "Client", typeof(CasPaxosSiloProvider))]
+[assembly: RegisterProvider("CasPaxos", "Reminders", "Client", typeof(CasPaxosSiloProvider))]
 
 namespace Orleans.Hosting;
 
@@ -144,9 +147,37 @@ public static class CasPaxosClusteringExtensions
 /// </summary>
 internal sealed class CasPaxosClusteringProvider : IProviderBuilder<ISiloBuilder>, IProviderBuilder<IClientBuilder>
 {
-    public void Configure(ISiloBuilder builder, string? name, IConfigurationSection configurationSection) =>
-        builder.UseCasPaxosClustering(configurationSection);
+    public void Configure(ISiloBuilder builder, string? name, IConfigurationSection configurationSection)
+    {
+        if (builder.AddRegistersOf(configurationSection))
+        {
+            builder.Services.Configure<CasPaxosClusteringOptions>(configurationSection.BindDatabases);
+        }
+        else
+        {
+            builder.UseCasPaxosClustering(configurationSection);
+        }
+    }
 
-    public void Configure(IClientBuilder builder, string? name, IConfigurationSection configurationSection) =>
-        builder.UseCasPaxosClustering(configurationSection);
+    public void Configure(IClientBuilder builder, string? name, IConfigurationSection configurationSection)
+    {
+        var cluster = builder.Configuration.GetSection(ProviderSections.Cluster);
+        if (configurationSection.NamesDatabases() || !cluster.Exists())
+        {
+            builder.UseCasPaxosClustering(configurationSection);
+        }
+        else
+        {
+            ProviderSections.FindCluster<IClientBuilder>(configurationSection)
+                .Configure(builder, name, configurationSection);
+        }
+    }
+}
+
+/// <summary>Lets a client have the settings of a silo. Orleans would refuse the providers of silos.</summary>
+internal sealed class CasPaxosSiloProvider : IProviderBuilder<IClientBuilder>
+{
+    public void Configure(IClientBuilder builder, string? name, IConfigurationSection configurationSection)
+    {
+    }
 }

@@ -6,6 +6,8 @@ namespace CasPaxos.Orleans.Direct;
 /// <summary>Reads the databases of a provider from a configuration section.</summary>
 internal static class DatabaseSections
 {
+    private static readonly string[] Prefixes = ["ConnectionString", "ConnectionName", "ServiceKey"];
+
     /// <summary>
     /// Sets options from a section. For a cluster with one slot, the section may have a single <c>ServiceKey</c>,
     /// <c>ConnectionName</c> or <c>ConnectionString</c> instead of a list, as with Orleans' own providers.
@@ -20,6 +22,11 @@ internal static class DatabaseSections
         Add(section, "ConnectionName", options.ConnectionNames);
         Add(section, "ServiceKey", options.ServiceKeys);
     }
+
+    /// <summary>True if a section has databases of its own, in any of the forms.</summary>
+    public static bool NamesDatabases(this IConfiguration section) => section.GetChildren().Any(static key =>
+        (key.Value is [_, ..] || key.GetChildren().Any())
+        && Prefixes.Any(prefix => key.Key.StartsWith(prefix, StringComparison.OrdinalIgnoreCase)));
 
     private static void Add(IConfiguration section, string name, IList<string> list)
     {

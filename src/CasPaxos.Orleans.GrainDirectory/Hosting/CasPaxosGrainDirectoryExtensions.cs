@@ -131,9 +131,12 @@ internal sealed class CasPaxosGrainDirectoryProvider : IProviderBuilder<ISiloBui
 {
     private const string Default = GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY;
 
-    public void Configure(ISiloBuilder builder, string? name, IConfigurationSection configurationSection) =>
+    public void Configure(ISiloBuilder builder, string? name, IConfigurationSection configurationSection)
+    {
+        builder.AddRegistersOf(configurationSection);
         builder.AddCasPaxosGrainDirectory(
             // The section's name can have any case, usually Default. Orleans' name of the default directory is fixed.
             name is null || name.Equals(Default, StringComparison.OrdinalIgnoreCase) ? Default : name,
             options => options.Configure(configurationSection.BindDatabases));
+    }
 }

@@ -4,6 +4,7 @@ using CasPaxos.Orleans.Jobs;
 using CasPaxos.Orleans.Journaling;
 using CasPaxos.Orleans.Storage;
 using CasPaxos.Orleans.Validation;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
@@ -13,6 +14,8 @@ using Orleans.Configuration.Overrides;
 using Orleans.Journaling;
 using Orleans.Journaling.Json;
 using Orleans.Providers;
+
+[assembly: RegisterProvider("CasPaxos", "Journaling", "Silo", typeof(CasPaxosJournalProviderBuilder))]
 
 namespace Orleans.Hosting;
 
@@ -90,5 +93,21 @@ public static class CasPaxosJournalExtensions
         faults.Participate(services);
         var times = new ShardTimes(services.GetRequiredService<IOptions<DurableJobsOptions>>());
         return new JobShards(journals, clusterId, membership, others, loaded, watch, faults, times);
+    }
+}
+
+/// <summary>Adds the storages of the configuration, for <c>Orleans:Journaling:{name}:ProviderType</c>.</summary>
+internal sealed class CasPaxosJournalProviderBuilder : IProviderBuilder<ISiloBuilder>
+{
+    private const string Default = ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME;
+
+    public void Configure(ISiloBuilder builder, string? name, IConfigurationSection configurationSection)
+    {
+        builder.AddRegistersOf(configurationSection);
+
+        // The section's name can have any case, but journals are stored under the name of their storage.
+        builder.AddCasPaxosJournalStorage(
+            name is null || name.Equals(Default, StringComparison.OrdinalIgnoreCase) ? Default : name,
+            configurationSection.BindDatabases);
     }
 }

@@ -17,18 +17,18 @@ namespace Orleans.Hosting;
 public static class CasPaxosClusterExtensions
 {
     /// <summary>
-    /// Stores the whole state of the cluster in registers on its own nodes: membership, grain state and reminders.
-    /// The cluster needs no database. This method also adds the register service. The section
+    /// Stores the whole state of the cluster in registers: membership, grain state and reminders. The replicas are in
+    /// databases, or on the cluster's own nodes. This method also adds the register service. The section
     /// <c>CasPaxos</c> of the host's configuration applies, with its access rules, and options from code override it.
     /// To set the options of the service in code, call
     /// <see cref="CasPaxosSiloBuilderExtensions.AddCasPaxos(ISiloBuilder, Action{CasPaxosOptions})"/>.
     /// </summary>
     /// <param name="builder">The silo.</param>
-    /// <param name="configure">Sets the options. The nodes are required.</param>
+    /// <param name="configure">Sets the options. The databases or the nodes are required.</param>
     /// <remarks>
     /// <para>
     /// Initialise the cluster once, while all its nodes run, with <c>caspaxos init</c>. The start of a silo waits until
-    /// the cluster is initialised and a quorum of the nodes can be used. Only the host limits this time.
+    /// the cluster is initialised and a quorum of the replicas can be used. Only the host limits this time.
     /// </para>
     /// <para>
     /// When a node stops, it continues to serve its slot for 5 s after its silo has left, for 20 s if the other silos
@@ -62,8 +62,8 @@ public static class CasPaxosClusterExtensions
     }
 
     /// <summary>
-    /// Adds the nodes and the register service to a cluster that keeps its own membership and grain directory, as it
-    /// must while it moves in without a stop. Unlike <c>UseCasPaxosCluster</c>, this adds no provider.
+    /// Adds the replicas and the register service to a cluster that keeps its own membership and grain directory, as
+    /// it must while it moves in without a stop. Unlike <c>UseCasPaxosCluster</c>, this adds no provider.
     /// </summary>
     /// <param name="builder">The silo.</param>
     /// <param name="section">A section such as <c>CasPaxos:Cluster</c>. The settings beside it apply too.</param>
@@ -107,7 +107,7 @@ public static class CasPaxosClusterExtensions
         }
     }
 
-    private static ISiloBuilder AddNode(ISiloBuilder builder)
+    internal static ISiloBuilder AddNode(ISiloBuilder builder)
     {
         var services = builder.Services;
         if (services.Any(service => service.ServiceType == typeof(SiloNode)))
@@ -115,7 +115,8 @@ public static class CasPaxosClusterExtensions
             return builder;
         }
 
-        services.PostConfigure<CasPaxosClusterOptions>(EarlySettings.ReplaceNulls);
+        services.PostConfigure<CasPaxosClusterOptions>(
+            static options => ReplicaLists.ReplaceNulls(options.Nodes, options.Databases));
         services.PostConfigure<CasPaxosClusterOptions>(static options => options.ListSpare());
         services.AddSingleton<SiloNode>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, Healer>();
@@ -143,9 +144,21 @@ public static class CasPaxosClusterExtensions
         ArgumentNullException.ThrowIfNull(builder);
         var services = builder.Services;
         configure(services.AddProviderOptions<CasPaxosClusterOptions, NodeOptionsValidator>());
-        if (OwnsMembership(services))
+        if (services.Any(static service => service.ServiceType == typeof(DefaultProviders)))
         {
             return builder; // The services were added by an earlier call. Only the options are new.
+        }
+
+        services.AddSingleton(new DefaultProviders());
+        return AddMembership(builder).AddCasPaxosGrainStorageAsDefault().UseCasPaxosReminders();
+    }
+
+    internal static ISiloBuilder AddMembership(ISiloBuilder builder)
+    {
+        var services = builder.Services;
+        if (OwnsMembership(services))
+        {
+            return builder;
         }
 
         AddNode(builder);
@@ -162,9 +175,7 @@ public static class CasPaxosClusterExtensions
         return builder
             .AddCasPaxos(options => options.PostConfigure<IOptions<CasPaxosClusteringOptions>>(
                 static (registers, clustering) => registers.ClusterId ??= clustering.Value.ClusterId))
-            .UseCasPaxosClustering(options => options.PostConfigure(WarnOfDatabases))
-            .AddCasPaxosGrainStorageAsDefault()
-            .UseCasPaxosReminders();
+            .UseCasPaxosClustering(options => options.PostConfigure(WarnOfDatabases));
     }
 
     private static void ApplyPauseLimit(IServiceCollection services)
@@ -199,16 +210,16 @@ public static class CasPaxosClusterExtensions
     }
 
     /// <summary>
-    /// Connects a client to such a cluster. The client asks the nodes for the gateways of the Orleans cluster with its
-    /// cluster id. This method also adds an <see cref="CasPaxos.Registers.IRegisterClient"/>. The sections
-    /// <c>CasPaxos:Cluster</c> and <c>CasPaxos:Client</c> of the host's configuration apply, and options from code
-    /// override them.
+    /// Connects a client to such a cluster. The client asks the databases or the nodes for the gateways of the Orleans
+    /// cluster with its cluster id. This method also adds an <see cref="CasPaxos.Registers.IRegisterClient"/>. The
+    /// sections <c>CasPaxos:Cluster</c> and <c>CasPaxos:Client</c> of the host's configuration apply, and options from
+    /// code override them.
     /// </summary>
     /// <param name="builder">The client.</param>
-    /// <param name="configure">Sets the options. A node and a secret for clients are required.</param>
+    /// <param name="configure">Sets the options: the databases, or a node and a secret for clients.</param>
     /// <remarks>
-    /// If no node answers, a connected client continues with the gateways that it knows. The start of a client fails
-    /// with <see cref="RegisterGrainUnavailableException"/> if no node knows a gateway within
+    /// If no replica answers, a connected client continues with the gateways that it knows. The start of a client fails
+    /// with <see cref="RegisterGrainUnavailableException"/> if it gets no answer within
     /// <see cref="CasPaxosClientClusterOptions.StartTimeout"/>.
     /// </remarks>
     public static IClientBuilder UseCasPaxosCluster(
@@ -233,13 +244,28 @@ public static class CasPaxosClusterExtensions
             options => configure(options.DefaultTo(builder.Configuration, ClusterSections.Path, ClusterSections.Keys)));
     }
 
-    private static IClientBuilder AddClient(
+    internal static IClientBuilder AddClient(
         IClientBuilder builder, Action<OptionsBuilder<CasPaxosClientClusterOptions>> configure)
     {
         ArgumentNullException.ThrowIfNull(builder);
         configure(builder.Services.AddProviderOptions<CasPaxosClientClusterOptions, NodeClientOptionsValidator>());
+        builder.Services.PostConfigure<CasPaxosClientClusterOptions>(
+            static options => ReplicaLists.ReplaceNulls(options.Nodes, options.Databases));
         FailoverHosting.AddToClient(builder.Services);
-        builder.Services.AddSingleton<IGatewayListProvider, NodeGatewayList>();
+        builder.Services.AddSingleton(CreateGatewayList);
         return builder.AddCasPaxos(options => options.WarnOfUnknown(builder.Configuration));
     }
+
+    private static IGatewayListProvider CreateGatewayList(IServiceProvider services)
+    {
+        var cluster = services.GetRequiredService<IOptionsMonitor<CasPaxosClientClusterOptions>>().CurrentValue;
+        var clustering = services.GetRequiredService<IOptionsFactory<CasPaxosClusteringOptions>>();
+        return cluster.Addresses.Any()
+            ? ActivatorUtilities.CreateInstance<NodeGatewayList>(services)
+            : ActivatorUtilities.CreateInstance<CasPaxosGatewayList>(
+                services, Options.Create(cluster.ApplyTo(clustering.Create(Options.DefaultName))));
+    }
+
+    /// <summary>Shows that the default storage and the reminders were added.</summary>
+    private sealed class DefaultProviders;
 }

@@ -13,7 +13,7 @@ namespace CasPaxos.Orleans;
 internal static class ClusterSections
 {
     /// <summary>The documented section of a cluster.</summary>
-    public const string Path = $"{HostSettings.Root}:{Cluster}";
+    public const string Path = ProviderSections.Cluster;
 
     private const string Cluster = "Cluster";
     private const string Client = "Client";
@@ -73,13 +73,13 @@ internal static class ClusterSections
     /// </summary>
     public static SettingsMerge<CasPaxosOptions> KeepToNodes(IServiceProvider services) => (options, defaults) =>
     {
-        var nodes = services.GetRequiredService<IOptions<CasPaxosClusterOptions>>().Value.Nodes;
+        var nodes = services.GetRequiredService<IOptions<CasPaxosClusterOptions>>().Value.Replicas;
         if (defaults.Slots is [var first, ..] && options.Slots.Contains(first) && nodes.Count > 0
             && !options.Slots.Any(slot => nodes.Contains(slot.Node ?? slot.ConnectionString ?? "")))
         {
             options.Slots.Clear();
             SettingsWarnings.Add(
-                options, $"{HostSettings.Root}:Slots has no effect, because it contains none of the cluster's Nodes.");
+                options, $"{HostSettings.Root}:Slots has no effect, because it has none of the cluster's replicas.");
         }
     };
 

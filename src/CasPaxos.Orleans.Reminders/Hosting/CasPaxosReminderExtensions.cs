@@ -99,6 +99,9 @@ public static class CasPaxosReminderExtensions
 /// </summary>
 internal sealed class CasPaxosReminderProvider : IProviderBuilder<ISiloBuilder>
 {
-    public void Configure(ISiloBuilder builder, string? name, IConfigurationSection configurationSection) =>
+    public void Configure(ISiloBuilder builder, string? name, IConfigurationSection configurationSection)
+    {
+        builder.AddRegistersOf(configurationSection);
         builder.UseCasPaxosReminders(configurationSection);
+    }
 }

@@ -128,7 +128,8 @@ public static class CasPaxosStreamExtensions
         services.AddKeyedSingleton(name, (provider, _) => new StreamHost(
             new ProviderName(provider.GetProviderClusterOptions(name).Value.ServiceId, name),
             OptionsOf(provider),
-            provider.GetRequiredService<IRegisterClient>(),
+            provider.GetService<IRegisterClient>() ?? throw new OrleansConfigurationException(
+                $"Stream provider '{name}' has no register service. {ProviderSections.HowToAddService}"),
             provider.GetRequiredService<QueueMap>(),
             provider.GetRequiredService<ILogger<StreamHost>>())
         {
@@ -189,8 +190,11 @@ public static class CasPaxosStreamExtensions
 /// <summary>Adds the providers of the configuration, for <c>Orleans:Streaming:{name}:ProviderType</c>.</summary>
 internal sealed class CasPaxosStreamProviderBuilder : IProviderBuilder<ISiloBuilder>, IProviderBuilder<IClientBuilder>
 {
-    public void Configure(ISiloBuilder builder, string? name, IConfigurationSection configurationSection) =>
+    public void Configure(ISiloBuilder builder, string? name, IConfigurationSection configurationSection)
+    {
+        builder.AddRegistersOf(configurationSection, canHaveDatabases: false);
         builder.AddCasPaxosStreams(name!, options => configurationSection.BindTo(options, "ProviderType"));
+    }
 
     public void Configure(IClientBuilder builder, string? name, IConfigurationSection configurationSection) =>
         builder.AddCasPaxosStreams(name!);

@@ -16,7 +16,7 @@ namespace CasPaxos.Orleans.Backups;
 internal sealed partial class BackupCoverage(IServiceProvider services, ILogger<BackupCoverage> logger)
     : ILifecycleParticipant<ISiloLifecycle>, IHealthSource
 {
-    private const string Page = "docs/databases.md#turn-backups-on";
+    private const string Page = "docs/reference/databases.md#other-ways-to-name-the-databases";
 
     public string Name => BackupHealth.Name;
 

@@ -99,7 +99,9 @@ public static class CasPaxosGrainStorageServiceCollectionExtensions
 /// <summary>Adds the storages of the configuration.</summary>
 internal sealed class CasPaxosGrainStorageProviderBuilder : IProviderBuilder<ISiloBuilder>
 {
-    public void Configure(ISiloBuilder builder, string? name, IConfigurationSection configurationSection) =>
+    public void Configure(ISiloBuilder builder, string? name, IConfigurationSection configurationSection)
+    {
+        builder.AddRegistersOf(configurationSection);
         builder.AddCasPaxosGrainStorage(
             name ?? ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME,
             options => options.Configure<IServiceProvider>((settings, services) =>
@@ -110,4 +112,5 @@ internal sealed class CasPaxosGrainStorageProviderBuilder : IProviderBuilder<ISi
                     settings.GrainStorageSerializer = services.GetRequiredKeyedService<IGrainStorageSerializer>(key);
                 }
             }));
+    }
 }

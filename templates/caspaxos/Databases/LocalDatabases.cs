@@ -44,11 +44,7 @@ public sealed class LocalDatabases(string folder) : IAsyncDisposable
 
     public void AddTo(ISiloBuilder silo, int siloPort, int gatewayPort) => silo
         .ConfigureEndpoints(IPAddress.Loopback, siloPort, gatewayPort)
-        .UseCasPaxosCluster((CasPaxosClusterOptions cluster) =>
-        {
-            _servers.ForEach(server => cluster.Nodes.Add(server.ConnectionString));
-            cluster.ClusterSecrets.Add(RandomNumberGenerator.GetHexString(64)); // No other silo needs to know it.
-        });
+        .UseCasPaxosCluster(cluster => _servers.ForEach(server => cluster.Databases.Add(server.ConnectionString)));
 
     public async Task InitializeOnceAsync(IServiceProvider services)
     {

@@ -75,9 +75,9 @@ public sealed class AspireDatabaseTests : IDisposable
         var text = await File.ReadAllTextAsync(manifest);
         var resources = JsonNode.Parse(text)!["resources"]!;
         Assert.Equal(["0", "1", "0"], Enumerable.Range(0, 3).Select(silo => Read($"shop-{silo}", "CasPaxos__Slot")));
-        Assert.Equal("{db0.connectionString}", Read("shop-2", "CasPaxos__Cluster__Nodes__0"));
+        Assert.Equal("{db0.connectionString}", Read("shop-2", "CasPaxos__Cluster__Databases__0"));
         Assert.All(
-            [Read("shop-2", "CasPaxos__Cluster__Nodes__1"), Read("web", "Orleans__Clustering__ConnectionStrings__1")],
+            [Read("shop-2", "CasPaxos__Cluster__Databases__1"), Read("web", "CasPaxos__Cluster__Databases__1")],
             value => Assert.Equal("Invariant=MySql.Data.MySqlConnector;{db1.connectionString}", value));
         Assert.DoesNotMatch("not-for-manifests|DataDirectory|AllowSharedServer|7070", text);
         Assert.False(cluster.Resource.HasAnnotationOfType<ResourceSnapshotAnnotation>());

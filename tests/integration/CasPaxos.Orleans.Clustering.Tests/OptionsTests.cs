@@ -89,7 +89,7 @@ public sealed class OptionsTests
 
         var failure = await Assert.ThrowsAsync<OrleansConfigurationException>(() => host.StartAsync());
 
-        Assert.Contains("AddCasPaxos", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("UseCasPaxosCluster", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]

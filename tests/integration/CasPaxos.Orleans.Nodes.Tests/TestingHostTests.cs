@@ -1,6 +1,7 @@
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.GrainDirectory;
 using Orleans.TestingHost;
 using static CasPaxos.Orleans.Testing.TestDefaults;
 
@@ -88,6 +89,31 @@ public sealed class TestingHostTests
         await Eventually.HoldsAsync(
             () => Task.FromResult(membership.CurrentSnapshot.GetSiloStatus(address) == SiloStatus.Dead));
         Timing.RequireBelow(clock.Elapsed, TimeSpan.FromSeconds(2), "The eviction");
+    }
+
+    [Theory]
+    [InlineData("Orleans", false)]
+    [InlineData("Registers", true)]
+    public async Task With_the_settings_of_production_a_test_gets_their_directory_and_not_their_replicas(
+        string directory, bool isInRegisters)
+    {
+        await using var scope = new TestScope();
+        var section = SettingsHost
+            .Parse([$"Own:Databases:0=Host=127.0.0.1;Port={scope.NextPort()}", $"Own:GrainDirectory={directory}"])
+            .GetSection("Own");
+        var builder = new InProcessTestClusterBuilder(1);
+        builder.Options.ConfigureFileLogging = false;
+        await using var nodes = await builder.UseCasPaxosClusterAsync(nodes: 1);
+        await using var cluster =
+            builder.ConfigureSilo((_, silo) => silo.UseCasPaxosCluster(section).BeCheap().BePatient()).Build();
+        await cluster.DeployAsync();
+
+        await cluster.Client.GetGrain<INoteGrain>("a").WriteAsync("kept");
+
+        var silo = cluster.GetSiloServiceProvider();
+        var entries = await silo.GetRequiredService<IRegisterClient>().ListAsync(new ListQuery(ReservedKeys.Directory));
+        Assert.Equal(isInRegisters, entries.Registers.Count > 0);
+        Assert.Null(silo.GetKeyedService<IGrainDirectory>(GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY));
     }
 
     private static void AssertOurs(IServiceProvider silo)

@@ -6,7 +6,9 @@
 {{/* The connection strings, which Kubernetes puts into the variables. So no manifest has them. */}}
 {{- define "caspaxos.databaseEnv" -}}
 {{- range $number, $key := .Values.databases.keys }}
-- name: CasPaxos__Cluster__Nodes__{{ $number }}
+- name: CasPaxos__Cluster__Databases__{{ $number }}
+  valueFrom: {secretKeyRef: {name: {{ quote $.Values.databases.existingSecret }}, key: {{ quote $key }}}}
+- name: CasPaxos__Cluster__Nodes__{{ $number }} # It overrides connection strings that the image has in this list.
   valueFrom: {secretKeyRef: {name: {{ quote $.Values.databases.existingSecret }}, key: {{ quote $key }}}}
 {{- end }}
 {{- end -}}
@@ -15,7 +17,7 @@
 {{- define "caspaxos.databaseList" -}}
 {{- $references := list -}}
 {{- range $number, $_ := (first .).Values.databases.keys -}}
-{{- $references = printf "$(CasPaxos__Cluster__Nodes__%d)" $number | append $references -}}
+{{- $references = printf "$(CasPaxos__Cluster__Databases__%d)" $number | append $references -}}
 {{- end -}}
 - {name: {{ last . }}, value: {{ join "|" $references | quote }}}
 {{- if (first .).Values.allowSharedServer }}

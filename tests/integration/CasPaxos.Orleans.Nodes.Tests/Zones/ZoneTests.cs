@@ -98,7 +98,7 @@ public sealed class ZoneTests
         Use(static options => options.GrainDirectory = GrainDirectoryKind.Orleans);
         await cluster.Silos.StartAsync(1);
 
-        Assert.Contains("With PlaceGrainsInCallerZone, set GrainDirectory to Orleans", refusal);
+        Assert.Contains("PlaceGrainsInCallerZone, set GrainDirectory to Orleans", refusal);
         Assert.Equal("silo-1", await PlaceAsync(cluster[1].Client));
         Assert.NotEmpty(await PlaceAsync(cluster[0].Client));
 

@@ -99,7 +99,7 @@ internal sealed class DatabaseProviders(TestScope scope, string[] databases) : I
 
     public string[] SettingsOf(int silo) =>
     [
-        .. databases.Select((database, replica) => $"--CasPaxos:Cluster:Nodes:{replica}={database}"),
+        .. databases.Select((database, replica) => $"--CasPaxos:Cluster:Databases:{replica}={database}"),
         $"--CasPaxos:Cluster:ClusterSecrets:0={NodeProviders.Secret}",
         .. silo < databases.Length ? [$"--CasPaxos:Slot={silo}"] : Array.Empty<string>(),
         "--StorageTimeout=00:00:30", // As long as the control waits. Other suites can keep the servers' disk busy.

@@ -4,11 +4,7 @@ using Shop;
 var builder = WebApplication.CreateBuilder(args);
 var cluster = builder.Configuration.GetSection("CasPaxos:Cluster");
 var isClient = builder.Configuration.GetValue<bool>("client");
-if (isClient && !cluster.Exists())
-{
-    builder.UseOrleansClient(); // It finds the silos in the databases of the section Orleans:Clustering.
-}
-else if (isClient)
+if (isClient)
 {
     builder.UseOrleansClient(client => client.UseCasPaxosCluster(cluster));
 }
