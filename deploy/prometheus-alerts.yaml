@@ -10,7 +10,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} does not answer. Start it, or replace its node."
-          runbook: docs/operations.md#when-a-node-is-lost
+          runbook: docs/operations.md#when-a-replica-is-lost
       - alert: CasPaxosMostSilosDown
         expr: avg by (job) (up{job=~"caspaxos.*"}) <= 0.5
         for: 1m

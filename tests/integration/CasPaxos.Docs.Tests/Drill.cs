@@ -55,8 +55,8 @@ internal sealed class Drill(SiloProcessCluster silos, PostgresServer? server) : 
         (string Part, Func<Task> Cause)[] causes =
         [
             ("--may-stop >/dev/null; do sleep 2", MissRegistersAsync),
-            ("replace --slot 1 --with http", () => EmptyNodeAsync(1)),
-            ("replace --slot 1 --with \"Host", LoseDatabaseAsync),
+            ("--with http://db1:7070", () => EmptyNodeAsync(1)),
+            ("--with \"Host=db3", LoseDatabaseAsync),
             ("move-to embedded", () => EmptyNodeAsync(2)),
             ("caspaxos backup /", () => PutManyAsync()),
             ("--overwrite --dry-run", () => PutAsync(["basket/ada"], "a mistake")),

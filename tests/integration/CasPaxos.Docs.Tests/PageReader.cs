@@ -100,6 +100,7 @@ internal sealed class PageReader : IAsyncDisposable
                     $"{drill.Silos.Gateways[0]} --cluster-id {ClusterId} --service-id {ClusterId}"),
                 new Filling("node0:30000", () =>
                     $"{drill.Silos.Gateways[0]} --cluster-id {ClusterId} --service-id {ClusterId}"),
+                new Filling("--replica db1 ", () => $"--replica \"{drill.Database("lost")}\" "),
                 new Filling("Host=db3;…", () => drill.Database("db3")),
                 new Filling("Host=db4;…", () => drill.Database("db4")),
                 new Filling("/var/lib/caspaxos", () => $"{shell.Folder} {OnAnyMachine}"),
@@ -119,6 +120,7 @@ internal sealed class PageReader : IAsyncDisposable
                 .. times.Select(time => new Filling(time, () => drill.RestorePoint)),
                 new Filling("export CASPAXOS_DIRECT=", () =>
                     "export CASPAXOS_ALLOW_SHARED_SERVER=true CASPAXOS_DIRECT="),
+                new Filling("silo0:30000", () => drill.Gateway),
                 new Filling("--skip spare", () => "--skip spare,settings"), // The nodes share this machine.
                 new Filling("/backups/", () => $"{shell.Folder}/"),
                 new Filling("~/shop-admin", () => drill.Admin),
@@ -199,7 +201,11 @@ internal sealed class PageReader : IAsyncDisposable
         shell.Variables["CASPAXOS_DIRECT"] = string.Join('|', databases.ConnectionStrings);
         return new PageReader(
             shell,
-            [new Filling("Host=db2;…", () => databases.ConnectionStrings[2])],
+            [
+                new Filling("Host=db2;…", () => databases.ConnectionStrings[2]),
+                .. databases.Servers.Select((server, number) =>
+                    new Filling($"--replica db{number}", () => $"--replica 127.0.0.1:{server.Port}")),
+            ],
             new PromotionDrill(databases));
     }
 
@@ -216,16 +222,16 @@ internal sealed class PageReader : IAsyncDisposable
     {
         Skip.For(MariaDbServer.SkipReason);
         var shell = new PageShell();
-        return new PageReader(shell, [.. Of("shop", "--port=", "560"), .. Of("try", "-p ", "550")]);
+        return new PageReader(
+            shell, [.. Of("shop", "560", "--port=", "Port="), .. Of("try", "550", "-p ", "Port=", "127.0.0.1:")]);
 
-        Filling[] Of(string folder, string option, string written)
+        Filling[] Of(string folder, string written, params string[] options)
         {
             var ports = shell.Scope.NextPorts(10) / 10;
             return
             [
                 new($"/tmp/{folder}", () => Path.Combine(shell.Folder.FullName, folder)),
-                new($"{option}{written}", () => $"{option}{ports}"),
-                new($"Port={written}", () => $"Port={ports}"),
+                .. options.Select(option => new Filling($"{option}{written}", () => $"{option}{ports}")),
             ];
         }
     }

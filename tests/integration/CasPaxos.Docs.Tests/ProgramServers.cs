@@ -37,7 +37,8 @@ internal sealed class ProgramServers : IAsyncDisposable
             await (text switch
             {
                 _ when text.Contains("MovePhase") => servers.AddOldStorageAsync(),
-                _ when text.Contains("GetSection(\"Databases\")") => servers.AddMariaDbAsync(),
+                _ when Regex.IsMatch(text, @"GetSection\(""Databases""\)|Silo start|var customer") =>
+                    servers.AddMariaDbAsync(),
                 _ when text.Contains("client.UseCasPaxosCluster(") && text.Contains("GetRegister<") =>
                     servers.AddClusterOfClientAsync(),
                 _ when text.Contains("\"CasPaxos:Cluster\"") => servers.MakeItANodeAsync(),
@@ -161,7 +162,8 @@ internal sealed class ProgramServers : IAsyncDisposable
             replicas.Add(await server.CreateReplicaAsync(SharedServers.NewName()));
         }
 
-        Settings = replicas.Index().ToDictionary(one => $"Databases:{one.Index}", one => one.Item);
+        var list = Text.Contains("CasPaxos:Cluster") ? "CasPaxos:Cluster:Databases" : "Databases";
+        Settings = replicas.Index().ToDictionary(one => $"{list}:{one.Index}", one => one.Item);
         var (builder, isClient) = (Host.CreateEmptyApplicationBuilder(null), Text.Contains("UseOrleansClient"));
         builder.UseOrleans(silo => silo
             .ConfigureEndpoints(IPAddress.Loopback, _scope.NextPort(), _scope.NextPort())

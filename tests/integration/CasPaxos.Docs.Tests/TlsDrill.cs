@@ -34,6 +34,8 @@ internal sealed class TlsDrill(PageShell shell) : IDrill
     public IReadOnlyList<string> Nodes { get; } =
         [.. Enumerable.Range(0, 3).Select(_ => $"https://127.0.0.1:{shell.Scope.NextPort()}")];
 
+    public string Gateway => $"127.0.0.1:{_ports[0]["Silo:GatewayPort"]}";
+
     /// <summary>The operator's folder.</summary>
     public string Admin => PathOf("shop-admin");
 
@@ -55,6 +57,7 @@ internal sealed class TlsDrill(PageShell shell) : IDrill
     {
         (string Part, Func<Task> Cause)[] causes =
         [
+            ("cat >operator.env", () => File.WriteAllTextAsync($"{Admin}/replicas", string.Join('|', Nodes))),
             ("caspaxos init", InstallAsync),
             ("check production", AwaitVerifiedBackupAsync),
             ("--at '20m ago'", MakeMistakeAsync),
@@ -233,7 +236,7 @@ internal sealed class TlsDrill(PageShell shell) : IDrill
     private string PathOf(string name) => Path.Combine(shell.Folder.FullName, name);
 
     private static Dictionary<string, string> SettingsOfPage() =>
-        Read(JsonBlocks("docs/production.md").Single()).ToDictionary();
+        JsonBlocks("docs/production.md").Concat(JsonBlocks("docs/deployment.md")).SelectMany(Read).ToDictionary();
 
     /// <summary>The settings of the machines, with the secret's files as a step of the rotation names them.</summary>
     private static Dictionary<string, string> RotationStep(int step)

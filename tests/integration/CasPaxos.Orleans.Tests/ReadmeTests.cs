@@ -23,7 +23,7 @@ public sealed class ReadmeTests
     public void The_readme_shows_these_very_samples()
     {
         var readme = File.ReadAllText(Checkout.PathOf("docs", "registers.md"))
-            + File.ReadAllText(Checkout.PathOf("docs", "reference", "registers.md"));
+            + File.ReadAllText(Checkout.PathOf("docs", "reference", "databases.md"));
         var source = File.ReadAllText(
             Checkout.PathOf("tests", "integration", "CasPaxos.Orleans.Tests", "ReadmeTests.cs"));
 

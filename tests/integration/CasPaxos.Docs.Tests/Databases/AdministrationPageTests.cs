@@ -27,7 +27,8 @@ public sealed class AdministrationPageTests
         await admin.RunAsync($"{asSilo} caspaxos put basket apples");
 
         await admin.Servers[1].PromoteAsync();
-        var refilled = await admin.RunBlockAsync(PromotionDrill.Page, "refill --slot 1");
+        admin.Fillings["--replica db1"] = $"--replica 127.0.0.1:{admin.Servers[1].Port}";
+        var refilled = await admin.RunBlockAsync(PromotionDrill.Page, "refill --replica db1");
         await admin.RunNamedAsync(AdminPage, "caspaxos verify --repair");
         await admin.Servers[0].Server.KillAsync();
 

@@ -112,6 +112,7 @@ public abstract partial class LifeCycleTests(DatabaseProduct product, ITestOutpu
         await AwaitIncrementAsync();
         await _admin.GrantRolesAsync(3, isInitialized: false);
         _admin.Fillings["Host=db3;…"] = _admin.LoginOf("operator", 3);
+        _admin.Fillings["--replica db1"] = $"--replica 127.0.0.1:{_admin.Servers[1].Port}";
         await _admin.RunBlockAsync("docs/runbooks/replace-replica.md", "Host=db3");
         Use("shop", [0, 3, 2]);
         await _admin.RunAsync("source ~/shop-admin/operator.env");
@@ -156,10 +157,11 @@ public abstract partial class LifeCycleTests(DatabaseProduct product, ITestOutpu
         await Task.WhenAll(servers.Select(one => _admin.CreateDatabaseAsync(_admin.Servers[one], "restored")));
         Use("restored", servers);
 
-        Assert.Contains($"grains/shop/{Ledger}/book", await _admin.RunBlockAsync("docs/recovery.md", "--init --at"));
+        await _admin.RunBlockAsync("docs/recovery.md", "--init");
         await _admin.RunNamedAsync("docs/recovery.md", "caspaxos cluster change-log on");
         var silo = await StartSiloAsync(0, "restored", servers);
 
+        Assert.Contains($"grains/shop/{Ledger}/book", await _admin.RunBlockAsync("docs/recovery.md", "caspaxos list"));
         Assert.Equal(("right", "imported"), (await silo.GetAsync(Ledger), await silo.GetAsync(Order)));
         _load.AssertKept(await silo.ReadViewAsync(), moment);
         await AwaitIncrementAsync();
@@ -181,7 +183,8 @@ public abstract partial class LifeCycleTests(DatabaseProduct product, ITestOutpu
         _scope,
         [
             ("CasPaxos:Slot", $"{slot}"), ("CasPaxos:ContinuousBackupInterval", "00:00:01"),
-            .. servers.Select((one, index) => ($"Databases:{index}", _admin.LoginOf("silo", one, database))),
+            .. servers.Select(
+                (one, index) => ($"CasPaxos:Cluster:Databases:{index}", _admin.LoginOf("silo", one, database))),
         ]);
 
     /// <summary>Those of all clusters that have written into the place.</summary>

@@ -8,7 +8,7 @@ namespace CasPaxos.Docs.Tests.Databases;
 [UnsupportedOSPlatform("windows")]
 internal sealed class ShopSilo : IAsyncDisposable
 {
-    /// <summary>With the setting <c>Databases</c>, it is the silo of the guide to databases, with a view.</summary>
+    /// <summary>With the section <c>CasPaxos:Cluster</c>, it is the silo of the guide, with a view.</summary>
     private const string Program = """
         using CasPaxos.Orleans;
         using Microsoft.AspNetCore.Builder;
@@ -22,7 +22,7 @@ internal sealed class ShopSilo : IAsyncDisposable
         var settings = builder.Configuration;
         builder.UseOrleans(silo =>
         {
-            if (settings.GetSection("Databases").Get<List<string>>() is not { } databases)
+            if (!settings.GetSection("CasPaxos:Cluster").Exists())
             {
                 silo.UseLocalhostClustering(settings.GetValue<int>("Orleans:Endpoints:SiloPort"), 0, null, "shop")
                     .AddAdoNetGrainStorageAsDefault(
@@ -30,10 +30,7 @@ internal sealed class ShopSilo : IAsyncDisposable
                 return;
             }
 
-            silo.UseCasPaxosClustering(options => databases.ForEach(options.ConnectionStrings.Add))
-                .AddCasPaxos(options => databases.ForEach(
-                    database => options.Slots.Add(new CasPaxosSlotOptions { ConnectionString = database })))
-                .AddCasPaxosGrainStorageAsDefault()
+            silo.UseCasPaxosCluster(settings.GetSection("CasPaxos:Cluster"))
                 .AddCasPaxosView<ShopDb>("shop", version: 1, map => map
                     .State<BasketGrain, Note, Row>("cart", (id, note) => [new($"{id}", note.Text)])
                     .State<LedgerGrain, Note, Row>("book", (id, note) => [new($"{id}", note.Text)]));

@@ -19,7 +19,7 @@ internal static partial class CommandReference
         # Command options
 
         This page has every command of `caspaxos` and [`caspaxos-silo`](#caspaxos-silo), with its arguments and options.
-        [Commands](commands.md) says which one you need, and `--help` adds examples.
+        [Commands](commands.md) says how they reach a cluster, and `--help` adds examples.
 
         In names, "slot" means replica and "team" means shard. The [glossary](concepts.md#glossary) has the other names.
 

@@ -27,8 +27,7 @@ internal static class ConfigurationReference
         # Settings
 
         Most applications need only [the first section](#a-cluster-that-keeps-its-own-state).
-        [Deployment](deployment.md#settings) has an example, and the [production checklist](production.md) names the
-        settings that matter.
+        [Deploy on three machines](production.md#3-write-the-settings) has an example.
 
         In names, "slot" means replica and "team" means shard. The [glossary](concepts.md#glossary) has the other names.
 
@@ -72,7 +71,8 @@ internal static class ConfigurationReference
         ("Event sourcing", typeof(CasPaxosLogConsistencyOptions),
             "`siloBuilder.AddCasPaxosLogConsistencyProvider(…)`."),
         ("Journal storage", typeof(CasPaxosJournalOptions),
-            "`siloBuilder.AddCasPaxosJournalStorage(…)` and `UseCasPaxosDurableJobs(…)`."),
+            "`siloBuilder.AddCasPaxosJournalStorage(…)` and `UseCasPaxosDurableJobs(…)`; section " +
+            "`Orleans:Journaling:{name}` with `ProviderType` `CasPaxos`."),
         ("Clustering", typeof(CasPaxosClusteringOptions),
             "`UseCasPaxosClustering(…)` of silos and clients; section `Orleans:Clustering` with `ProviderType` " +
             "`CasPaxos`."),
