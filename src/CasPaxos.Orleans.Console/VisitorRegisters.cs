@@ -82,12 +82,20 @@ internal sealed class VisitorRegisters(SiloRegisters registers, ClientKeys keys,
         return chunk[..length];
     }
 
-    /// <summary>Applies a change, and writes it to the audit log.</summary>
+    /// <summary>Applies a change, and writes it to the audit log. A new value keeps the deadline.</summary>
     public async Task<Outcome> ChangeAsync(
         Visit visit, RegisterKey key, Change change, Func<Operation, Task<Outcome>>? execute = null)
     {
         DemandWrite(visit, key);
         var operation = new Operation(new OperationId(Guid.NewGuid()), change);
+        if (change is Change.CompareAndSwap)
+        {
+            // A swap replaces the deadline. It applies only to the state that is read here, or else is refused.
+            var read = await Client.GetAsync(key, visit.Aborted);
+            var present = read as Outcome.Applied ?? throw Client.ToException(key, read);
+            operation = operation with { Lifetime = present.Lifetime };
+        }
+
         var outcome = await (execute?.Invoke(operation) ?? Client.ExecuteAsync(key, operation, timeout: null));
         audit.Changed(visit.Caller, key.Text, operation, outcome);
         return outcome;

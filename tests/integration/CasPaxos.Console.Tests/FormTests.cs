@@ -1,6 +1,8 @@
 using System.Net;
 using System.Text;
 using System.Text.RegularExpressions;
+using CasPaxos.Registers;
+using CasPaxos.Testing;
 
 namespace CasPaxos.Console.Tests;
 
@@ -32,6 +34,21 @@ public sealed partial class FormTests(ConsoleCluster cluster) : IDisposable
         var saved = await PressAsync(second, "Save over their change", ("value", "theirs and mine"));
         Assert.Matches("<div data-passing><p[^>]*>Applied. This left the register at version 3", saved.Markup);
         Assert.Equal("theirs and mine", await ReadAsync("forms/edit"));
+    }
+
+    [Fact]
+    public async Task A_save_and_a_put_keep_the_deadline_of_a_register()
+    {
+        var expiring = cluster.Registers.WithTimeToLive(TimeSpan.FromDays(1));
+        await Eventually.HoldsAsync(
+            async () => await expiring.PutAsync(new("forms/ttl"), new byte[] { 65 }) is Outcome.Applied);
+
+        await PressAsync(await PressAsync(await SignInAsync("edit?key=forms%2Fttl"), "Review", ("value", "B")), "Save");
+        var put = await PressAsync(await GetAsync("operation"), "Put", ("key", "forms/ttl"), ("value", "C"));
+        await PressAsync(put, Regex.Match(put.Markup, @"Overwrite version \d+").Value);
+
+        Assert.Equal("C", await ReadAsync("forms/ttl"));
+        Assert.NotNull(((Outcome.Applied)await cluster.Registers.GetAsync(new("forms/ttl"))).TimeToLive);
     }
 
     [Theory]
