@@ -1,4 +1,4 @@
-# scripts/manifests.sh has generated this from the Helm chart (48464fead36c6230). README.md has the steps.
+# scripts/manifests.sh has generated this from the Helm chart (f414ed13d23ae0d2). README.md has the steps.
 # Initialises the nodes, once in the life of the cluster. Keep this job out of anything that applies manifests again by
 # itself: after the loss of all volumes, it would make an empty cluster that looks healthy.
 apiVersion: batch/v1

@@ -1,4 +1,4 @@
-# scripts/manifests.sh has generated this from the Helm chart (48464fead36c6230). README.md has the steps.
+# scripts/manifests.sh has generated this from the Helm chart (f414ed13d23ae0d2). README.md has the steps.
 apiVersion: v1
 kind: Service
 metadata:
