@@ -1,3 +1,4 @@
+using CasPaxos.Orleans.Service;
 using CasPaxos.Registers;
 using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
@@ -15,6 +16,8 @@ public sealed class CountedCluster : ServiceCluster
         Settings["autovacuum"] = "off";
         Configure = options =>
             (options.MemberChangeRest, options.UndoInterval) = (TimeSpan.FromDays(1), TimeSpan.Zero);
+        ConfigureSilo = static silo => silo.Services.Remove(
+            silo.Services.Single(static service => service.ImplementationType == typeof(RegisterExpiry)));
     }
 }
 
