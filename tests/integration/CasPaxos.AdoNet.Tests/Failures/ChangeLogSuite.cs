@@ -359,13 +359,23 @@ public abstract partial class ChangeLogSuite(FailingServers servers) : FailureSu
     }
 
     /// <summary>Requires that an earlier position has no answer, and that the log works from a new one on.</summary>
-    private async Task BeginsAgainAsync(long earlier)
+    /// <remarks>The replica may notice a loaded dump only with its next mark. It is then admitted once more.</remarks>
+    private Task BeginsAgainAsync(long earlier) => Eventually.HoldsAsync(async () =>
     {
-        await AskAsync(Acceptor, AcceptCall("before", B(1), "v"));
-        var page = await ReadAsync(earlier);
-        await AskAsync(Acceptor, AcceptCall("after", B(1), "v"));
+        var key = NewName();
+        try
+        {
+            await AskAsync(Acceptor, AcceptCall($"before {key}", B(1), "v"));
+            var page = await ReadAsync(earlier);
+            Assert.Equal((true, null), (page.HasJournal, page.Changes));
 
-        Assert.Equal((true, null), (page.HasJournal, page.Changes));
-        Assert.Equal(["after"], KeysOf(await ReadAsync(page.Next)));
-    }
+            await AskAsync(Acceptor, AcceptCall(key, B(1), "v"));
+            var next = await ReadAsync(page.Next);
+            return next.Changes is not null && KeysOf(next).SequenceEqual([key]);
+        }
+        catch (AcceptorUnavailableException)
+        {
+            return false;
+        }
+    });
 }
