@@ -78,6 +78,7 @@ public sealed class ReadmeTests
 
         var expiring = grainFactory.GetRegisterClient().WithTimeToLive(TimeSpan.FromMinutes(2));
         var counted = await expiring.IncrementAsync(new RegisterKey($"rate/ada/{DateTime.UtcNow.Minute}"));
+        Console.WriteLine(counted is Outcome.Applied ? "The request is counted." : $"It may not be: {counted}");
         // </expiry sample>
 
         // <prefix sample>
