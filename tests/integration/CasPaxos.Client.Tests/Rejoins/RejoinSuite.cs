@@ -161,7 +161,8 @@ public abstract partial class RejoinSuite(DatabaseProduct product)
 
         await Task.WhenAll(cluster[0].Server.RestartAsync(), cluster[1].Server.RestartAsync());
         await Task.WhenAll(IsUnprovedAsync(0), IsUnprovedAsync(1));
-        Assert.Contains("confirm-promotion --slot 0", (await Cli.RunAsync(["status", .. cluster.Direct])).Errors);
+        var status = await Cli.RunAsync(["status", .. cluster.Direct]);
+        Assert.Contains("confirm-promotion --replica 0", status.Errors);
         await cluster.SucceedAsync("cluster", "confirm-promotion", "--slot", "1", "--accept-loss");
         Assert.Equal("v", await cluster.GetAsync("kept"));
         Assert.Equal(2, (await cluster.ReadRecordAsync()).Configuration.Epoch);
