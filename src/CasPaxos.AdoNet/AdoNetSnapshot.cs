@@ -82,11 +82,14 @@ internal sealed class AdoNetSnapshot(AdoNetAcceptor acceptor, ReplicaSession rea
         return new CutPage(RowsOf(read), isComplete);
     });
 
-    public Task<(List<CutRow> Rows, int Count)> ReadKeysAsync(IReadOnlyList<RegisterKey> keys) => RunAsync(async () =>
+    public Task<IReadOnlyList<CutRow>> ReadKeysAsync(IReadOnlyList<RegisterKey> keys) => RunAsync(async () =>
     {
         RequireKept();
         var (read, count) = await TablePages.ReadKeysAsync(reader.Tables, keys);
-        return (RowsOf(read), count);
+        var found = RowsOf(read).ToDictionary(static row => row.Key);
+        IReadOnlyList<CutRow> rows =
+            [.. keys.Take(count).Select(key => found.GetValueOrDefault(key, new(key, Ballot.Zero, default)))];
+        return rows;
     });
 
     public void Dispose() => Detached.Run(EndAsync).IgnoreFailure();

@@ -33,6 +33,21 @@ internal abstract class ConnectionPool : IDisposable
         }
     }
 
+    /// <summary>Returns a connection, after the end of its transaction if that is still open.</summary>
+    public async ValueTask RollBackAsync(NpgsqlConnection connection, NpgsqlTransaction? transaction)
+    {
+        try
+        {
+            await (transaction?.DisposeAsync() ?? ValueTask.CompletedTask);
+        }
+        catch (Exception failure) when (PostgresFailures.IsStorageTrouble(failure))
+        {
+            await connection.DisposeAsync(); // It is broken, so the server has ended its transaction.
+        }
+
+        await GiveBackAsync(connection); // The pool counts the closed ones too.
+    }
+
     /// <param name="database">A connection string or a data source.</param>
     /// <param name="options">Limits.</param>
     /// <param name="verify">Verifies each new connection; null for no verification.</param>

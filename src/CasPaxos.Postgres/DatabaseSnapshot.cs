@@ -1,17 +1,22 @@
 using System.Data;
 using System.Globalization;
+using CasPaxos.ChangeLogs;
 using CasPaxos.Cuts;
+using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.ChangeLogs;
 using CasPaxos.Registers.Cuts;
+using CasPaxos.Registers.Databases;
+using CasPaxos.Registers.Maintenance;
 using Npgsql;
 
 namespace CasPaxos.Postgres;
 
 /// <summary>
 /// A snapshot of a database (rules 31 and 33). One session holds the guard alone, by an erasure of nothing. Meanwhile a
-/// second one begins a repeatable-read transaction. It reads the table itself, because the functions refuse this
-/// isolation. The server ends both sessions if this process is silent. Safe for concurrent use.
+/// second one begins a <see cref="SnapshotTransaction"/>. The server ends both sessions if this process is silent. Each
+/// write of a register passes all its versions since the oldest transaction began, so a long snapshot moves on to new
+/// transactions. Safe for concurrent use.
 /// </summary>
 /// <remarks>Like <see cref="PostgresAcceptor"/>, it never cancels a statement.</remarks>
 #pragma warning disable CA2213 // The semaphore has no handle, and late callers still use it.
@@ -20,31 +25,22 @@ internal sealed class DatabaseSnapshot : IDatabaseSnapshot
     /// <summary>How long a silo with default settings waits for a lock.</summary>
     private static readonly TimeSpan WriterPatienceMax = TimeSpan.FromMilliseconds(750);
 
-    private const string Columns = "key, accepted_counter, accepted_proposer, value";
+    /// <summary>The reads of the backup wait meanwhile.</summary>
+    private static readonly TimeSpan RollTimeMax = TimeSpan.FromSeconds(5);
+
+    /// <summary>A table of so few pages is saved whole, which is cheaper than to follow its log.</summary>
+    private const int SmallPages = 10;
+
+    private const long SavedBytesMax = 1L << 30;
+
+    private const string Columns = SnapshotTransaction.Columns;
+
+    private const string NoIdentity = "it has no identity.";
 
     private const string Rights = $"""
         SELECT has_function_privilege('caspaxos.erase(uuid, bigint, bytea[], bigint[], uuid[], bigint[])', 'EXECUTE'),
                bool_and(has_column_privilege('caspaxos.register', name, 'SELECT'))
           FROM string_to_table('{Columns}', ', ') AS name
-        """;
-
-    private const string Page = $"""
-        SELECT {Columns}
-          FROM (SELECT {Columns}, sum(octet_length(value)) OVER (ORDER BY key ROWS UNBOUNDED PRECEDING)
-                                  - octet_length(value) AS bytes_before
-                  FROM caspaxos.register WHERE key > $1 ORDER BY key LIMIT $2) AS page
-         WHERE bytes_before < $3
-         ORDER BY key
-        """;
-
-    /// <summary>A row for each of the first keys, until they have so many bytes.</summary>
-    private const string Keys = $"""
-        SELECT {Columns}
-          FROM (SELECT q.i, r.*, sum(coalesce(octet_length(r.value), 0)) OVER (ORDER BY q.i ROWS UNBOUNDED PRECEDING)
-                                 - coalesce(octet_length(r.value), 0) AS bytes_before
-                  FROM unnest($1) WITH ORDINALITY AS q (asked, i) LEFT JOIN LATERAL
-                       (SELECT {Columns} FROM caspaxos.register WHERE key = q.asked LIMIT 1) AS r ON true) AS page
-         WHERE bytes_before < $2
         """;
 
     private readonly SemaphoreSlim _turn = new(1);
@@ -54,53 +50,65 @@ internal sealed class DatabaseSnapshot : IDatabaseSnapshot
     private readonly Guid _incarnation;
     private readonly long _epoch;
     private readonly TimeSpan _writerPatience;
+    private readonly TimeSpan _connectTimeout;
+    private readonly TimeSpan _rollAfter;
     private readonly Hold _hold;
     private NpgsqlConnection? _guard;
-    private NpgsqlConnection? _reader;
     private NpgsqlTransaction? _holding;
-    private NpgsqlTransaction? _reading;
+    private RollingSnapshot? _rows;
     private string _end = "its snapshot has ended.";
 
     private DatabaseSnapshot(
         ConnectionPool pool, string place, Guid incarnation, long epoch, PostgresAcceptorOptions options)
     {
         (_pool, _place, _incarnation, _epoch, _hold) = (pool, place, incarnation, epoch, new Hold(epoch));
+        _connectTimeout = options.ConnectTimeout * 2;
+        _rollAfter = options.RollAfter;
 
         // The command has a longer timeout than the silos, so their patience limits the hold too.
         _writerPatience = TimeSpans.Min(Connections.LockTimeoutOf(options), WriterPatienceMax);
     }
 
+    private SnapshotTransaction? Transaction => (SnapshotTransaction?)_rows?.Transaction;
+
+    private RollingSnapshot KeptRows => _hold.IsKept ? _rows! : throw Refuse(_end);
+
     /// <summary>Makes the set for the snapshots that this process takes of a database.</summary>
     public static DatabaseSnapshots NewSet(
-        SharedConnections connections, string place, PostgresAcceptor acceptor, PostgresAcceptorOptions options) => new(
-        new SnapshotSet(
-            epoch => OpenAsync(connections, place, acceptor.Identity.Incarnation, epoch, options),
+        SharedConnections connections, string place, PostgresAcceptor acceptor, PostgresAcceptorOptions options)
+    {
+        var log = new ChangeLog(new PostgresChangeLog(acceptor));
+        var set = new SnapshotSet(
+            OpenAsync,
             reason => new AcceptorUnavailableException(
                 $"{place}: {reason} In a database, it also ends with the process that took it.",
                 mayHaveTakenEffect: false),
             TimeProvider.System)
         {
             IsDatabase = true,
-        },
-        new PostgresChangeLog(acceptor));
+        };
+        return new(set, log);
 
-    private static async Task<IStoreSnapshot> OpenAsync(
-        SharedConnections connections, string place, Guid incarnation, long epoch, PostgresAcceptorOptions options)
-    {
-        var pool = connections.Pool;
-        var snapshot = new DatabaseSnapshot(pool, place, incarnation, epoch, options);
-        try
+        async Task<IStoreSnapshot> OpenAsync(long epoch)
         {
-            await snapshot.RunAsync(() => snapshot.ConnectAsync(options.ConnectTimeout));
-            return snapshot;
-        }
-        catch (AcceptorUnavailableException failure)
-            when (failure.InnerException is { } cause && PostgresFailures.SpoilsConnections(cause))
-        {
-            connections.Renew(pool); // The other idle connections may be broken too.
-            throw;
+            var pool = connections.Pool;
+            var snapshot = new DatabaseSnapshot(pool, place, acceptor.Identity.Incarnation, epoch, options);
+            try
+            {
+                await snapshot.RunAsync(() => snapshot.ConnectAsync(log));
+                return snapshot;
+            }
+            catch (AcceptorUnavailableException failure)
+                when (failure.InnerException is { } cause && PostgresFailures.SpoilsConnections(cause))
+            {
+                connections.Renew(pool); // The other idle connections may be broken too.
+                throw;
+            }
         }
     }
+
+    public static string Milliseconds(TimeSpan time) =>
+        Math.Max(1, (long)time.TotalMilliseconds).ToString(CultureInfo.InvariantCulture);
 
     public Task HoldAsync(TimeSpan limit) => RunAsync(async () =>
     {
@@ -121,23 +129,7 @@ internal sealed class DatabaseSnapshot : IDatabaseSnapshot
             SELECT FROM caspaxos.erase('{{_incarnation}}', {{_epoch}}, '{}', '{}', '{}', '{}')
             """));
 
-        // The last statement locks the table. If it were replaced, this snapshot would see the new one as empty.
-        _reading = await _reader!.BeginTransactionAsync(IsolationLevel.RepeatableRead);
-        await using var command = new NpgsqlCommand(
-            $"""
-            {Poolers.PreambleOf(_reader)}
-            SET LOCAL idle_in_transaction_session_timeout = {Milliseconds(SnapshotSet.IdleMax)};
-            SET LOCAL statement_timeout = '1min';
-            SET LOCAL enable_seqscan = off;
-            SET LOCAL jit = off;
-            {DatabaseFacts.Query};
-            SELECT key FROM caspaxos.register LIMIT 0
-            """,
-            _reader);
-        await using var rows = await command.ExecuteReaderAsync();
-        var facts = await DatabaseFacts.ReadAsync(rows, CancellationToken.None);
-        await rows.NextResultAsync();
-        return (facts is null ? "it has no identity." : _hold.Begin(facts.State)) is { } refusal
+        return (await Transaction!.BeginAsync() is { } facts ? _hold.Begin(facts.State) : NoIdentity) is { } refusal
             ? throw Refuse(refusal)
             : true;
     });
@@ -151,12 +143,12 @@ internal sealed class DatabaseSnapshot : IDatabaseSnapshot
                 if (_hold.StopsChanges)
                 {
                     await _holding!.CommitAsync(); // Fails if the server has ended the session, and so the hold.
-                    await GiveBackAsync(_guard, _holding);
-                    (_guard, _holding) = (null, null);
+                    await EndGuardAsync();
+                    Detached.Run(RollAsync).IgnoreFailure(); // A failure ends the snapshot, and the next read names it.
                 }
-                else if (_hold.IsKept)
+                else if (_hold.IsKept && Transaction is not null)
                 {
-                    await ExecuteAsync(_reader!, "SELECT");
+                    await Transaction.KeepAliveAsync();
                 }
 
                 return _hold.Release();
@@ -168,56 +160,10 @@ internal sealed class DatabaseSnapshot : IDatabaseSnapshot
         }
     }
 
-    public Task<CutPage> ReadAsync(RegisterKey? after, int limit) => RunAsync(async () =>
-    {
-        var rows = new List<CutRow>();
-        for (var last = after?.ToUtf8() ?? []; _hold.IsKept;)
-        {
-            await using var command = new NpgsqlCommand(Page, _reader);
-            command.Parameters.Add(new NpgsqlParameter<byte[]> { TypedValue = last });
-            command.Parameters.Add(new NpgsqlParameter<int> { TypedValue = limit });
-            command.Parameters.Add(new NpgsqlParameter<long> { TypedValue = ScanRequest.ValueBytesMax });
-            await using var reader = await command.ExecuteReaderAsync();
-            var (count, bytes) = (0, 0L);
-            while (await reader.ReadAsync())
-            {
-                last = reader.GetFieldValue<byte[]>(0);
-                var value = reader.GetFieldValue<byte[]>(3);
-                (count, bytes) = (count + 1, bytes + value.Length);
-                if (RegisterKey.TryFromUtf8(last, out var key)) // No client has written an invalid key.
-                {
-                    rows.Add(new CutRow(key, new Ballot(reader.GetInt64(1), new(reader.GetGuid(2))), value));
-                }
-            }
+    public Task<CutPage> ReadAsync(RegisterKey? after, int limit) => RunAsync(() => KeptRows.ReadAsync(after, limit));
 
-            var isComplete = count < limit && bytes < ScanRequest.ValueBytesMax;
-            if (isComplete || rows.Count > 0)
-            {
-                return new CutPage(rows, isComplete);
-            }
-        }
-
-        throw Refuse(_end);
-    });
-
-    public Task<(List<CutRow> Rows, int Count)> ReadKeysAsync(IReadOnlyList<RegisterKey> keys) => RunAsync(async () =>
-    {
-        await using var command = new NpgsqlCommand(Keys, _hold.IsKept ? _reader : throw Refuse(_end));
-        command.Parameters.Add(new NpgsqlParameter<byte[][]> { TypedValue = [.. keys.Select(key => key.ToUtf8())] });
-        command.Parameters.Add(new NpgsqlParameter<long> { TypedValue = ScanRequest.ValueBytesMax });
-        await using var reader = await command.ExecuteReaderAsync();
-        var (rows, count) = (new List<CutRow>(), 0);
-        for (; await reader.ReadAsync(); count++)
-        {
-            if (!reader.IsDBNull(0) && RegisterKey.TryFromUtf8(reader.GetFieldValue<byte[]>(0), out var key))
-            {
-                var accepted = new Ballot(reader.GetInt64(1), new(reader.GetGuid(2)));
-                rows.Add(new CutRow(key, accepted, reader.GetFieldValue<byte[]>(3)));
-            }
-        }
-
-        return (rows, count);
-    });
+    public Task<IReadOnlyList<CutRow>> ReadKeysAsync(IReadOnlyList<RegisterKey> keys) =>
+        RunAsync(() => KeptRows.ReadKeysAsync(keys));
 
     public void Dispose() => _ = Detached.Start(() => RunAsync(() =>
     {
@@ -225,34 +171,107 @@ internal sealed class DatabaseSnapshot : IDatabaseSnapshot
         return Task.FromResult(true);
     }));
 
-    private static string Milliseconds(TimeSpan time) =>
-        Math.Max(1, (long)time.TotalMilliseconds).ToString(CultureInfo.InvariantCulture);
-
     private static async Task ExecuteAsync(NpgsqlConnection connection, string sql)
     {
         await using var command = new NpgsqlCommand(sql, connection);
         await command.ExecuteNonQueryAsync();
     }
 
-    private async Task<bool> ConnectAsync(TimeSpan timeout)
+    private async Task<bool> ConnectAsync(ChangeLog log)
     {
-        using var deadline = new CancellationTokenSource(timeout * 2);
+        using var deadline = new CancellationTokenSource(_connectTimeout);
         _guard = await _pool.TakeAsync(deadline.Token);
-        _reader = await _pool.TakeAsync(deadline.Token);
-        var facts = await DatabaseFacts.ReadAsync(_reader, CancellationToken.None);
-        if ((facts is null ? "it has no identity." : _hold.FindRefusal(facts.State)) is { } refusal)
+        if (FindRefusal(await DatabaseFacts.ReadAsync(_guard, CancellationToken.None)) is { } refusal)
         {
             throw Refuse(refusal);
         }
 
+        await RequireRightsAsync();
+
+        // The hold waits for all writers that have begun, so the first transaction has each change up to here.
+        var start = await FindPositionAsync(log, deadline.Token);
+        var saved = new SavedRows(ScratchFile.Create, MemoryBudget.OfProcess.SavedRowBytes, SavedBytesMax);
+        _rows = new(await ConnectReaderAsync(), saved, log, _epoch, start);
+        return true;
+    }
+
+    /// <returns>Null if the log is off, or cannot be read now.</returns>
+    private async Task<long?> FindPositionAsync(ChangeLog log, CancellationToken deadline)
+    {
+        try
+        {
+            var view = await log.LookAsync(_epoch, deadline);
+            return view.History is null ? null : ChangeLogRules.PositionOf(view, view.Last);
+        }
+        catch (Exception failure) when (failure is AcceptorUnavailableException or OperationCanceledException)
+        {
+            return null;
+        }
+    }
+
+    private async Task<SnapshotTransaction> ConnectReaderAsync()
+    {
+        using var deadline = new CancellationTokenSource(_connectTimeout);
+        return new(_pool, await _pool.TakeAsync(deadline.Token));
+    }
+
+    private string? FindRefusal(DatabaseFacts? facts) => facts is null ? NoIdentity : _hold.FindRefusal(facts.State);
+
+    private async Task RollAsync()
+    {
+        await Task.Delay(_rollAfter);
+        await WhileKeptAsync(static rows => rows.TrySaveAllAsync(SmallPages));
+        while (await WhileKeptAsync(RollOnceAsync))
+        {
+            await Task.Delay(_rollAfter);
+        }
+
+        async Task RollOnceAsync(RollingSnapshot rows)
+        {
+            using var deadline = new CancellationTokenSource(RollTimeMax);
+            await rows.RollAsync(TryBeginAsync, deadline.Token);
+        }
+
+        Task<bool> WhileKeptAsync(Func<RollingSnapshot, Task> step) => RunAsync(async () =>
+        {
+            await (_hold.IsKept ? step(_rows!) : Task.CompletedTask);
+            return _hold.IsKept && _rows!.CanRoll;
+        });
+    }
+
+    private async Task<IReadTransaction?> TryBeginAsync()
+    {
+        SnapshotTransaction? next = null;
+        try
+        {
+            next = await ConnectReaderAsync();
+            if (FindRefusal(await next.BeginAsync()) is null && next.ServerStart == Transaction!.ServerStart)
+            {
+                return next;
+            }
+        }
+        catch (Exception failure) when (PostgresFailures.IsStorageTrouble(failure))
+        {
+            // The present transaction still shows the moment.
+        }
+
+        await (next?.DisposeAsync() ?? ValueTask.CompletedTask);
+        return null;
+    }
+
+    private async Task RequireRightsAsync()
+    {
         await using var command = new NpgsqlCommand(Rights, _guard);
         await using var reader = await command.ExecuteReaderAsync();
         await reader.ReadAsync();
         var remedy = !reader.GetBoolean(0) ? "GRANT caspaxos_eraser TO the login; " : "";
-        return reader.GetBoolean(0) && reader.GetBoolean(1) ? true : throw new CutException(
-            CutProblem.MissingRight,
-            $"{_place}: the login may not take a snapshot. Use the login of the database's owner, or let the owner " +
-            $"run: {remedy}GRANT SELECT ({Columns}) ON caspaxos.register TO caspaxos_eraser.");
+        if (!reader.GetBoolean(0) || !reader.GetBoolean(1))
+        {
+            throw new CutException(
+                CutProblem.MissingRight,
+                $"{_place}: the login may not take a snapshot. Use the login of the database's owner, or let the " +
+                $"owner run: {remedy}GRANT SELECT ({Columns}) ON caspaxos.register TO caspaxos_eraser.");
+        }
     }
 
     /// <summary>Runs one step at a time. A failure ends the snapshot, which then frees its connections.</summary>
@@ -272,38 +291,26 @@ internal sealed class DatabaseSnapshot : IDatabaseSnapshot
             }
 
             _end = $"its snapshot has ended: {PostgresFailures.Reason(failure, sent: true)}";
-            throw PostgresFailures.Describe(_place, failure, sent: _reader is not null);
+            throw PostgresFailures.Describe(_place, failure, sent: _guard is not null || _rows is not null);
         }
         finally
         {
             if (_hold.IsEnded)
             {
-                await GiveBackAsync(_guard, _holding);
-                await GiveBackAsync(_reader, _reading);
-                (_guard, _holding, _reader, _reading) = (null, null, null, null);
+                await EndGuardAsync();
+                await (_rows?.DisposeAsync() ?? ValueTask.CompletedTask);
+                _rows = null;
             }
 
             _turn.Release();
         }
     }
 
-    private async Task GiveBackAsync(NpgsqlConnection? connection, NpgsqlTransaction? transaction)
+    private async Task EndGuardAsync()
     {
-        if (connection is null)
-        {
-            return;
-        }
-
-        try
-        {
-            await (transaction?.DisposeAsync() ?? ValueTask.CompletedTask);
-        }
-        catch (Exception failure) when (PostgresFailures.IsStorageTrouble(failure))
-        {
-            await connection.DisposeAsync(); // It is broken, so the server has ended its transaction.
-        }
-
-        await _pool.GiveBackAsync(connection); // The pool counts the closed ones too.
+        await (_guard is null ? ValueTask.CompletedTask : _pool.RollBackAsync(_guard, _holding));
+        _guard = null;
+        _holding = null;
     }
 
     private AcceptorUnavailableException Refuse(string reason) => new($"{_place}: {reason}", mayHaveTakenEffect: false);

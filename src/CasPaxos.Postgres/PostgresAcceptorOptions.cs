@@ -55,6 +55,9 @@ public sealed record PostgresAcceptorOptions
     /// <summary>The longest wait for a server that is only slow, unless one of the limits above is longer.</summary>
     internal TimeSpan LateAnswerMax { get; init; } = LateAnswers.WaitMax;
 
+    /// <summary>The age at which a snapshot replaces its transaction.</summary>
+    internal TimeSpan RollAfter { get; init; } = TimeSpan.FromSeconds(5);
+
     /// <summary>After this time, an answer is overdue.</summary>
     internal TimeSpan Patience => StatementTimeout + AnswerGrace;
 

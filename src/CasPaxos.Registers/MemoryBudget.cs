@@ -18,6 +18,9 @@ internal sealed record MemoryBudget(long TotalBytes)
     /// <summary>For the keys of a storage's states that expire soon.</summary>
     public long CandidateBytes => ProposerBytes / 4;
 
+    /// <summary>For the keys of the old rows that one snapshot of a database saves.</summary>
+    public long SavedRowBytes => TotalBytes / 32;
+
     /// <summary>For the values of operations that have no answer yet.</summary>
     public long OperationBytes => TotalBytes / 16;
 

@@ -8,18 +8,17 @@ namespace CasPaxos.Registers.ChangeLogs;
 /// <summary>A snapshot of a database.</summary>
 internal interface IDatabaseSnapshot : IStoreSnapshot
 {
-    /// <summary>Reads the rows of the first keys, at least one, and about as many bytes as a scan at most.</summary>
-    /// <returns>The rows that exist, in any order, and the number of keys that they answer.</returns>
-    Task<(List<CutRow> Rows, int Count)> ReadKeysAsync(IReadOnlyList<RegisterKey> keys);
+    /// <inheritdoc cref="IJournaledSnapshots.ReadKeysAsync" path="/summary"/>
+    Task<IReadOnlyList<CutRow>> ReadKeysAsync(IReadOnlyList<RegisterKey> keys);
 }
 
 /// <summary>The snapshots of a replica in a database, and its change log, which may be off.</summary>
 /// <param name="set">Makes snapshots that are an <see cref="IDatabaseSnapshot"/>.</param>
-/// <param name="table">Null if the product has no change log.</param>
-internal sealed class DatabaseSnapshots(SnapshotSet set, IChangeTable? table) : IJournaledSnapshots, IDisposable
+/// <param name="log">Null if the product has no change log.</param>
+internal sealed class DatabaseSnapshots(SnapshotSet set, ChangeLog? log) : IJournaledSnapshots, IDisposable
 {
     /// <summary>Null if the product has none.</summary>
-    public ChangeLog? Log { get; } = table is null ? null : new(table);
+    public ChangeLog? Log => log;
 
     public IJournal? Changes => Log;
 
@@ -40,13 +39,8 @@ internal sealed class DatabaseSnapshots(SnapshotSet set, IChangeTable? table) : 
         set.ReadAsync(snapshot, after, limit, cancellationToken);
 
     public async Task<IReadOnlyList<CutRow>> ReadKeysAsync(
-        Guid snapshot, IReadOnlyList<RegisterKey> keys, CancellationToken cancellationToken)
-    {
-        var (rows, count) =
-            await ((IDatabaseSnapshot)set.Find(snapshot)).ReadKeysAsync(keys).WaitAsync(cancellationToken);
-        var found = rows.ToDictionary(static row => row.Key);
-        return [.. keys.Take(count).Select(key => found.GetValueOrDefault(key, new(key, Ballot.Zero, default)))];
-    }
+        Guid snapshot, IReadOnlyList<RegisterKey> keys, CancellationToken cancellationToken) =>
+        await ((IDatabaseSnapshot)set.Find(snapshot)).ReadKeysAsync(keys).WaitAsync(cancellationToken);
 
     public Task DropAsync(Guid snapshot, CancellationToken cancellationToken) =>
         set.DropAsync(snapshot, cancellationToken);

@@ -5,6 +5,7 @@ using CasPaxos.Grpc.Serving;
 using CasPaxos.Postgres;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
+using CasPaxos.Registers.ChangeLogs;
 using CasPaxos.Registers.Copies;
 using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Membership;
@@ -55,10 +56,14 @@ internal sealed class CutCluster : IAsyncDisposable
     /// <summary>The files of the snapshots that the nodes have.</summary>
     public string[] SavedFiles => Directory.GetFiles(_folder.PathOf(), "*.saved-*", SearchOption.AllDirectories);
 
-    public static async Task<CutCluster> StartAsync(string kinds, long savedBytesMax = long.MaxValue)
+    private TimeSpan RollAfter { get; init; }
+
+    /// <summary>Without a <paramref name="rollAfter"/>, the snapshots of databases keep their transactions.</summary>
+    public static async Task<CutCluster> StartAsync(
+        string kinds, long savedBytesMax = long.MaxValue, TimeSpan? rollAfter = null)
     {
         Skip.For(kinds != "nnn" ? PostgresBinaries.SkipReason : null);
-        var cluster = new CutCluster(kinds, savedBytesMax);
+        var cluster = new CutCluster(kinds, savedBytesMax) { RollAfter = rollAfter ?? Timeout.InfiniteTimeSpan };
         foreach (var (slot, _) in kinds.Index().Where(static one => one.Item == 'p'))
         {
             cluster.Server ??= await PostgresServer.StartAsync();
@@ -183,9 +188,16 @@ internal sealed class CutCluster : IAsyncDisposable
     public async Task<Dictionary<string, string>> FillAsync(int count)
     {
         var values = Enumerable.Range(0, count).ToDictionary(static i => $"m/{i:0000}", static i => $"first {i}");
-        await Task.WhenAll(values.Select(one => PutAsync(one.Key, one.Value)));
+        foreach (var batch in values.Chunk(1000))
+        {
+            await Task.WhenAll(batch.Select(one => PutAsync(one.Key, one.Value)));
+        }
+
         return values;
     }
+
+    public Task SetChangeLogsAsync(bool isWanted) => Task.WhenAll(_proxies.Keys.Select(slot =>
+        ((IChangeLogStore)Find(slot)).ResetChangeLogAsync(Client.Configuration.Incarnations[slot], isWanted, default)));
 
     public string FolderOf(int slot) => _folder.PathOf($"{slot}");
 
@@ -288,6 +300,7 @@ internal sealed class CutCluster : IAsyncDisposable
             Port = proxy.Port,
             Database = $"slot{slot}",
         };
-        return new PostgresSlotStore(new SlotDatabase(settings.ConnectionString), slot, Databases);
+        return new PostgresSlotStore(
+            new SlotDatabase(settings.ConnectionString), slot, Databases with { RollAfter = RollAfter });
     }
 }

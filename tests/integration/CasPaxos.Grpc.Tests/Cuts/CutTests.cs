@@ -117,6 +117,13 @@ public sealed class CutTests
         }
     }
 
+    [Fact]
+    public Task A_long_cut_of_small_tables_leaves_no_old_transaction() => OutlastAsync(count: 30, hasLog: false);
+
+    [Fact]
+    [Trait("Category", "Slow")]
+    public Task A_long_cut_of_large_tables_leaves_no_old_transaction() => OutlastAsync(count: 10_100, hasLog: true);
+
     [Theory]
     [Trait("Category", "Slow")]
     [InlineData("nnn")]
@@ -175,5 +182,27 @@ public sealed class CutTests
             await (writing.IsFaulted ? writing : Task.CompletedTask);
             return wanted;
         }
+    }
+
+    private static async Task OutlastAsync(int count, bool hasLog)
+    {
+        await using var cluster = await CutCluster.StartAsync("ppp", rollAfter: TimeSpan.FromMilliseconds(100));
+        await cluster.SetChangeLogsAsync(hasLog);
+        var expected = await cluster.FillAsync(count);
+        await using var cut = await Cut.TakeAsync(cluster.Client, default);
+
+        foreach (var round in (int[])[1, 2, 3])
+        {
+            await cluster.PutAsync("m/0000", $"hot {round}");
+            await cluster.PutAsync($"m/000{round}", "changed");
+            await cluster.PutAsync($"m/000{round}/new", "new");
+            await cluster.ApplyAsync($"m/001{round}", new Change.Delete(Expected: null));
+            await cluster.Client.EraseAsync(new($"m/001{round}"));
+            var now = await cluster.Server!.ExecuteAsync("SELECT now()::text");
+            await Eventually.HoldsAsync(async () => 0L.Equals(await cluster.Server.ExecuteAsync(
+                $"SELECT count(*) FROM pg_stat_activity WHERE backend_xmin IS NOT NULL AND xact_start < '{now}'")));
+        }
+
+        Assert.Equal(expected, await CutCluster.ReadAsync(cut, limit: count / 4, after: new RegisterKey("a")));
     }
 }
