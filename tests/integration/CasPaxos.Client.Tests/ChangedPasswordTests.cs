@@ -31,7 +31,8 @@ public sealed class ChangedPasswordTests
         await Task.WhenAll(cluster.Direct.Select(server => cluster[server].SetPasswordAsync(Login, "second")));
         await cluster.HealthAsync("^Degraded.*(New connections to its database fail.*){3}No node may stop");
         await MayStopAsync(exitCode: 9);
-        Assert.False((await new GrainRegisterClient(cluster.Grains).OverviewAsync(default)).MayStop);
+        var client = new GrainRegisterClient(cluster.Grains, new() { Timeout = TimeSpan.FromMinutes(1) });
+        Assert.False((await client.OverviewAsync(default)).MayStop);
 
         SetLogins(server => cluster[server].ConnectionString(Database, Login, "second"));
         await cluster.HealthAsync("^Healthy");

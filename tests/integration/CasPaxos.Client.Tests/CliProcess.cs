@@ -121,11 +121,12 @@ internal sealed class CliProcess : IDisposable
     /// <summary>Waits until the program has printed this text as a message.</summary>
     public async Task SaidAsync(string text)
     {
-        while (!Errors.Contains(text, StringComparison.Ordinal))
+        while (!_errorsRead.IsCompleted && !Errors.Contains(text, StringComparison.Ordinal))
         {
-            Assert.False(_process.HasExited, $"The program ended. It said: {Errors}");
             await Task.Delay(20);
         }
+
+        Assert.True(Errors.Contains(text, StringComparison.Ordinal), $"The program ended. It said: {Errors}");
     }
 
     private string Errors

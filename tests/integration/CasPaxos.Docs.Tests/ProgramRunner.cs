@@ -19,6 +19,8 @@ internal sealed partial class ProgramRunner : IDisposable
     /// <summary>The host logs this when it has started. A program that prints nothing is ready then.</summary>
     public const string Started = "Application started.";
 
+    private const string Patience = "System.TimeSpan.FromSeconds(30)";
+
     private readonly TestScope _scope = new();
     private readonly (int Silo, int Gateway) _ports;
 
@@ -37,7 +39,7 @@ internal sealed partial class ProgramRunner : IDisposable
             ["Logging:LogLevel:Microsoft.Hosting.Lifetime"] = "Information",
             ["Logging:Console:LogToStandardErrorThreshold"] = "Trace",
         };
-        ExampleCompiler.Emit(WithFreePorts(text), PathOf("Example.dll"));
+        ExampleCompiler.Emit(WithPatience(WithFreePorts(text)), PathOf("Example.dll"));
     }
 
     /// <summary>
@@ -98,6 +100,11 @@ internal sealed partial class ProgramRunner : IDisposable
 
     public void Dispose() => _scope.Dispose();
 
+    /// <summary>On a busy machine, a new process compiles for longer than it waits for its first answer.</summary>
+    private static string WithPatience(string text) => PostgresCall()
+        .Replace(text, $"$1, options: new() {{ ConnectTimeout = {Patience}, StatementTimeout = {Patience} }})")
+        .Replace("new PeerOptions {", $"new PeerOptions {{ ConnectTimeout = {Patience}, AnswerTimeout = {Patience},");
+
     private string WithFreePorts(string text) => LocalhostSilo()
         .Replace(text, $"$1, {_ports.Silo}, {_ports.Gateway})")
         .Replace("client.UseLocalhostClustering()", $"client.UseLocalhostClustering({_ports.Gateway})")
@@ -108,6 +115,9 @@ internal sealed partial class ProgramRunner : IDisposable
 
     [GeneratedRegex("""(UseCasPaxosLocalhostCluster\("[^"]*")\)""")]
     private static partial Regex LocalhostSilo();
+
+    [GeneratedRegex(@"(PostgresCluster\.OpenAsync\([^()]*)\)")]
+    private static partial Regex PostgresCall();
 
     /// <summary>A server that is not on the loopback address, or the usual port of a local cluster.</summary>
     [GeneratedRegex(@"(Host=|Server=|https?://)(?!127\.0\.0\.1)|127\.0\.0\.1:8080|s3://(?![^""]*=http://127\.0\.0\.1)")]

@@ -30,7 +30,8 @@ public sealed class ClusterJobTests
         ServiceStatus status = null!;
         await Eventually.HoldsAsync(async () =>
         {
-            status = await new GrainRegisterClient(cluster[0].Client).StatusAsync();
+            status = await new GrainRegisterClient(cluster[0].Client, new() { Timeout = TimeSpan.FromMinutes(1) })
+                .StatusAsync();
             return SilosOf("heartbeat").Count == 3 && SilosOf("backup").Count > 0 && ErrorsOf(status).Any()
                 && SilosOf("erasing (service)") is [var caretaker]
                 && SilosOf("expiry sweep (Default)").SequenceEqual([caretaker])

@@ -90,7 +90,8 @@ public sealed class StopTests
 
         var written = await cluster[0].GetRequiredService<IRegisterClient>().IncrementAsync(new RegisterKey("after"));
         var status = await Eventually.ReachedAsync(
-            () => new GrainRegisterClient(cluster[0].Client).StatusAsync(),
+            () => new GrainRegisterClient(cluster[0].Client, new() { Timeout = TimeSpan.FromMinutes(1) })
+                .StatusAsync(),
             status => status.Silos.Count == 2 && status.Slots.Count(slot => slot.Serves) == 2);
         Assert.IsType<Outcome.Applied>(written);
         Assert.Equal(

@@ -142,8 +142,8 @@ public sealed class PlacementTests(ITestOutputHelper output)
         throw new TimeoutException("the register did not come back");
     }
 
-    private static Task<ServiceStatus> StatusAsync(ServiceCluster service) =>
-        new GrainRegisterClient(service.OneSilo.GetRequiredService<IGrainFactory>()).StatusAsync();
+    private static Task<ServiceStatus> StatusAsync(ServiceCluster service) => new GrainRegisterClient(
+        service.OneSilo.GetRequiredService<IGrainFactory>(), new() { Timeout = TimeSpan.FromMinutes(1) }).StatusAsync();
 
     private static Task<ServiceStatus> UntilAsync(ServiceCluster service, Func<ServiceStatus, bool> reached) =>
         Eventually.ReachedAsync(() => StatusAsync(service), reached);

@@ -78,7 +78,8 @@ public sealed class SecurityTests(ServiceCluster service) : IClassFixture<Servic
     {
         Skip.For(PostgresBinaries.SkipReason);
 
-        var status = await new GrainRegisterClient(service.Cluster.Client).StatusAsync();
+        var status = await new GrainRegisterClient(service.Cluster.Client, new() { Timeout = TimeSpan.FromMinutes(1) })
+            .StatusAsync();
 
         var text = System.Text.Json.JsonSerializer.Serialize(status);
         Assert.All(

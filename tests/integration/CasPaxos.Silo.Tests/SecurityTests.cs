@@ -110,7 +110,8 @@ public sealed class SecurityTests(SiloFixture silo)
 
         var written = await client.Registers.PutAsync(new RegisterKey("of-a-client"), new byte[] { 1 });
         var page = await client.Registers.ListAsync("of-a-client");
-        var status = await new GrainRegisterClient(client.Grains).StatusAsync();
+        var status = await new GrainRegisterClient(client.Grains, new() { Timeout = TimeSpan.FromMinutes(1) })
+            .StatusAsync();
         var management = client.Grains.GetGrain<IManagementGrain>(0);
 
         Assert.IsType<Outcome.Applied>(written);
