@@ -24,7 +24,7 @@ public sealed class RegionsPageTests(ITestOutputHelper output)
         await shell.SucceedAsync("""
             dotnet nuget add source ~/caspaxos-feed && dotnet tool install --global CasPaxos.Client
             export PATH="$PATH:$HOME/.dotnet/tools"
-            dotnet new worker -o Tills --no-restore && cd Tills && rm Worker.cs
+            dotnet new console -o Tills --no-restore && cd Tills
             dotnet add package CasPaxos.Orleans.Nodes
             """);
         await File.WriteAllTextAsync(
