@@ -24,9 +24,11 @@ public sealed class MariaDbServer(string folder, int port, string password)
 
     public async Task CreateAsync()
     {
-        await File.WriteAllTextAsync(
-            Path.Combine(folder, "init.sql"),
-            $"CREATE DATABASE IF NOT EXISTS app;\nGRANT ALL ON app.* TO app@'127.0.0.1' IDENTIFIED BY '{password}';\n");
+        // The application initialises this server, and only an administrator can give it a change log.
+        await File.WriteAllLinesAsync(Path.Combine(folder, "init.sql"), [
+            "CREATE DATABASE IF NOT EXISTS app;",
+            $"GRANT ALL ON *.* TO app@'127.0.0.1' IDENTIFIED BY '{password}' WITH GRANT OPTION;",
+        ]);
         await Installer.RunAsync(
             folder, [.. Options, "--skip-test-db", $"--auth-root-socket-user={Environment.UserName}"]);
     }

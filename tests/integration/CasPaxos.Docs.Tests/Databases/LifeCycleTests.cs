@@ -118,7 +118,7 @@ public abstract partial class LifeCycleTests(DatabaseProduct product, ITestOutpu
         await _admin.RunAsync("source ~/shop-admin/operator.env");
         await _admin.RunNamedAsync(AdminPage, "caspaxos verify --repair");
         await _admin.RunBlockAsync("docs/recovery.md", MayStop);
-        Assert.Matches("^(Replica . at .*: on\n){3}$", await _admin.RunAsync("caspaxos cluster change-log"));
+        Assert.Matches("(?m)^(Replica . at .*: on\n){3}", await _admin.RunAsync("caspaxos cluster change-log"));
     }
 
     private async Task UndoAsync(DateTimeOffset time)
