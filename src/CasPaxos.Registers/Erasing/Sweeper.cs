@@ -22,6 +22,9 @@ internal sealed class Sweeper(RegisterClient client)
     private readonly ConcurrentDictionary<int, TeamSweep> _interrupted = new(); // By team.
     private int _sweptTeams;
 
+    /// <summary>Measures the age of tombstones.</summary>
+    public TimeProvider Clock { get => field ?? client.Time; set; }
+
     /// <summary>What the last sweeps of the present teams have found.</summary>
     public ErasingBacklog Backlog => client.Configuration.Teams
         .Select(team => _last.GetValueOrDefault(team.Holder.Team)?.Backlog ?? default)
@@ -151,7 +154,7 @@ internal sealed class Sweeper(RegisterClient client)
 
         counts = counts with { Denied = counts.Denied ?? sweep.Denied };
         _last[team.Holder.Team] = new LastSweep(
-            sweep, laggards, tombstones.End(), tombstones.Backlog, client.Time.GetTimestamp(), counts.Denied != null);
+            sweep, laggards, tombstones.End(), tombstones.Backlog, Clock.GetTimestamp(), counts.Denied != null);
         return counts;
     }
 
@@ -198,9 +201,9 @@ internal sealed class Sweeper(RegisterClient client)
         age,
         new PromiseSweep(last?.Promises, Ballot.CounterLimit(client.Time.GetUtcNow())),
         new RepairSweep(last?.Laggards),
-        new TombstoneSweep(last?.Tombstones ?? [], TombstonesMax, age, client.Time)
+        new TombstoneSweep(last?.Tombstones ?? [], TombstonesMax, age, Clock)
         {
-            Pause = last is null ? TimeSpan.Zero : client.Time.GetElapsedTime(last.EndedAt),
+            Pause = last is null ? TimeSpan.Zero : Clock.GetElapsedTime(last.EndedAt),
         });
 
     /// <summary>Each enumeration has the members of that moment, because one that has left never gets well.</summary>

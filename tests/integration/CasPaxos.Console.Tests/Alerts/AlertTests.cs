@@ -17,9 +17,8 @@ public sealed class AlertTests
         Assert.True(exitCode == 0, output);
     }
 
-    /// <summary>A tombstone is overdue only after an hour on the machine's clock.</summary>
     [Fact]
-    public void A_test_causes_the_condition_of_each_alert_but_one()
+    public void A_test_causes_the_condition_of_each_alert()
     {
         var folder = Checkout.PathOf("tests", "integration", "CasPaxos.Console.Tests", "Alerts");
         var tests = string.Concat(Directory.GetFiles(folder, "*?AlertTests.cs").Select(File.ReadAllText));
@@ -27,6 +26,6 @@ public sealed class AlertTests
         var untested = Regex.Matches(File.ReadAllText(AlertRules.RuleFile), @"alert: CasPaxos(\w+)")
             .Select(static alert => alert.Groups[1].Value).Where(name => !tests.Contains($"\"{name}\""));
 
-        Assert.Equal(["TombstonesOverdue"], untested);
+        Assert.Empty(untested);
     }
 }

@@ -10,6 +10,7 @@ using CasPaxos.Orleans.Health;
 using CasPaxos.Orleans.Testing;
 using CasPaxos.Records;
 using CasPaxos.Registers;
+using CasPaxos.Registers.Acceptors;
 using CasPaxos.Testing;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
@@ -37,6 +38,7 @@ public sealed class ApplicationAlertTests : IAsyncLifetime, ICertificateSource
     private readonly TaskCompletionSource _end = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private DateTimeOffset _certificateEnd = DateTimeOffset.UtcNow.AddYears(1);
     private TestCluster _cluster = null!;
+    private ReplicaServer[]? _servers;
     private AlertRules _rules = null!;
 
     IReadOnlyList<CertificateInUse> ICertificateSource.Certificates => [new("silo", _certificateEnd)];
@@ -108,13 +110,14 @@ public sealed class ApplicationAlertTests : IAsyncLifetime, ICertificateSource
             "Conflicts", 3, silo => _cluster[silo].Get<IRegisterClient>().PutAsync(new("hot"), default));
         await RaiseByLoadAsync("Overloaded", 5000, caller => Registers.PutAsync(new($"many/{caller}"), default));
         await _rules.RaiseAsync(DamageAsync, "DamagedValue", "Contradiction", "Unrepaired");
+        await _rules.RaiseAsync(BreakErasingAsync, "TombstonesOverdue");
     }
 
     private async Task<IEnumerable<string>> StartDatabasesAsync(DatabaseProduct product)
     {
         Skip.For(ReplicaServer.SkipReason);
-        var servers = await ReplicaServer.StartAllAsync(_scope, [product, product, product]);
-        return servers.Select(static server => server.ConnectionString);
+        _servers = await ReplicaServer.StartAllAsync(_scope, [product, product, product]);
+        return _servers.Select(static server => server.ConnectionString);
     }
 
     private void AddFeatures(ISiloBuilder silo) => silo
@@ -131,7 +134,7 @@ public sealed class ApplicationAlertTests : IAsyncLifetime, ICertificateSource
         .Configure<CasPaxosOptions>(options =>
         {
             options.BackupInterval = options.ContinuousBackupInterval = TimeSpan.FromSeconds(2);
-            options.VerifyInterval = TimeSpan.FromSeconds(2);
+            options.VerifyInterval = options.EraseInterval = TimeSpan.FromSeconds(2);
             options.VerifyRate = 100_000;
             options.BackupDirectory = _scope.PathOf("backups", "files");
             options.ContinuousBackup = _scope.PathOf("backups", "continuous");
@@ -253,6 +256,37 @@ public sealed class ApplicationAlertTests : IAsyncLifetime, ICertificateSource
         }
 
         await Task.WhenAll(keys.Select(key => Registers.GetAsync(key)));
+    }
+
+    /// <summary>An erasure needs all replicas.</summary>
+    private async Task BreakErasingAsync()
+    {
+        await (_servers is null ? _cluster.StopAsync(2) : _servers[2].Server.KillAsync());
+        var (configuration, slots) = _cluster.Silo.Get<RegisterHost>().View;
+        var ballot = new Ballot(Ballot.CounterAt(DateTimeOffset.UtcNow), new ProposerId(Guid.NewGuid()));
+        foreach (var batch in Enumerable.Range(0, 10_000).Select(Delete).Chunk(250))
+        {
+            await Task.WhenAll(slots.Take(2).Select(slot => slot!.Acceptor.AskAsync(batch, default)));
+        }
+
+        foreach (var silo in Enumerable.Range(0, _servers is null ? 2 : 3))
+        {
+            _cluster[silo].Get<RegisterHost>().Registers.Client.Sweeper.Clock = new FastClock();
+        }
+
+        AcceptorCall Delete(int number)
+        {
+            var key = new RegisterKey($"deleted/{number:00000}");
+            var value = RecordCodec.Encode(RegisterRecord.None with { Version = 1 }).Bytes;
+            new ValueChecksum(key).Write(value.Span, ballot);
+            return new(key, new AcceptorRequest.Accept(configuration.Epoch, ballot, value, Ballot.Zero));
+        }
+    }
+
+    /// <summary>A second counts as an hour.</summary>
+    private sealed class FastClock : TimeProvider
+    {
+        public override long TimestampFrequency => base.TimestampFrequency / 3600;
     }
 
     private sealed class ShiftedClock : TimeProvider
