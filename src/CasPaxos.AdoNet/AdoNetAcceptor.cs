@@ -56,7 +56,7 @@ internal sealed class AdoNetAcceptor : IAcceptor, ISnapshotSource, ISlotWitness,
         {
             IsDatabase = true,
         };
-        _snapshots = new(snapshots, _dialect is MySqlDialect ? new(new MySqlChangeLog(this)) : null);
+        _snapshots = new(snapshots, _dialect is MySqlDialect ? new MySqlChangeLog(this) : null);
         servers.Add(identity.Incarnation, this);
     }
 

@@ -5,6 +5,7 @@ using CasPaxos.Cuts;
 using CasPaxos.Registers;
 using CasPaxos.Registers.Acceptors;
 using CasPaxos.Registers.ChangeLogs;
+using CasPaxos.Registers.Copies;
 using CasPaxos.Registers.Cuts;
 using CasPaxos.Registers.Databases;
 using CasPaxos.Registers.Maintenance;
@@ -31,8 +32,6 @@ internal sealed class DatabaseSnapshot : IDatabaseSnapshot
     /// <summary>A table of so few pages is saved whole, which is cheaper than to follow its log.</summary>
     private const int SmallPages = 10;
 
-    private const long SavedBytesMax = 1L << 30;
-
     private const string Columns = SnapshotTransaction.Columns;
 
     private const string NoIdentity = "it has no identity.";
@@ -45,6 +44,7 @@ internal sealed class DatabaseSnapshot : IDatabaseSnapshot
 
     private readonly SemaphoreSlim _turn = new(1);
 #pragma warning restore CA2213
+    private readonly SharedConnections _connections;
     private readonly ConnectionPool _pool;
     private readonly string _place;
     private readonly Guid _incarnation;
@@ -56,12 +56,14 @@ internal sealed class DatabaseSnapshot : IDatabaseSnapshot
     private NpgsqlConnection? _guard;
     private NpgsqlTransaction? _holding;
     private RollingSnapshot? _rows;
+    private bool _mayBeSmall;
     private string _end = "its snapshot has ended.";
 
     private DatabaseSnapshot(
-        ConnectionPool pool, string place, Guid incarnation, long epoch, PostgresAcceptorOptions options)
+        SharedConnections connections, string place, Guid incarnation, long epoch, PostgresAcceptorOptions options)
     {
-        (_pool, _place, _incarnation, _epoch, _hold) = (pool, place, incarnation, epoch, new Hold(epoch));
+        (_pool, _place, _incarnation, _epoch, _hold) = (connections.Pool, place, incarnation, epoch, new Hold(epoch));
+        _connections = connections;
         _connectTimeout = options.ConnectTimeout * 2;
         _rollAfter = options.RollAfter;
 
@@ -77,7 +79,8 @@ internal sealed class DatabaseSnapshot : IDatabaseSnapshot
     public static DatabaseSnapshots NewSet(
         SharedConnections connections, string place, PostgresAcceptor acceptor, PostgresAcceptorOptions options)
     {
-        var log = new ChangeLog(new PostgresChangeLog(acceptor));
+        // Writers queue behind a fence that waits, and a command is more patient than they are.
+        var hurriedLog = new ChangeLog(new PostgresChangeLog(acceptor) { FenceWaitMax = WriterPatienceMax / 5 });
         var set = new SnapshotSet(
             OpenAsync,
             reason => new AcceptorUnavailableException(
@@ -87,21 +90,20 @@ internal sealed class DatabaseSnapshot : IDatabaseSnapshot
         {
             IsDatabase = true,
         };
-        return new(set, log);
+        return new(set, new PostgresChangeLog(acceptor));
 
         async Task<IStoreSnapshot> OpenAsync(long epoch)
         {
-            var pool = connections.Pool;
-            var snapshot = new DatabaseSnapshot(pool, place, acceptor.Identity.Incarnation, epoch, options);
+            var snapshot = new DatabaseSnapshot(connections, place, acceptor.Identity.Incarnation, epoch, options);
             try
             {
-                await snapshot.RunAsync(() => snapshot.ConnectAsync(log));
+                await snapshot.RunAsync(() => snapshot.ConnectAsync(hurriedLog));
                 return snapshot;
             }
             catch (AcceptorUnavailableException failure)
                 when (failure.InnerException is { } cause && PostgresFailures.SpoilsConnections(cause))
             {
-                connections.Renew(pool); // The other idle connections may be broken too.
+                connections.Renew(snapshot._pool); // The other idle connections may be broken too.
                 throw;
             }
         }
@@ -177,20 +179,25 @@ internal sealed class DatabaseSnapshot : IDatabaseSnapshot
         await command.ExecuteNonQueryAsync();
     }
 
+    /// <summary>Other replicas save rows too, and the file of the backup may need the same disk.</summary>
+    private static long FindSpareBytes() => new DriveInfo(Path.GetTempPath()).AvailableFreeSpace / 32;
+
     private async Task<bool> ConnectAsync(ChangeLog log)
     {
         using var deadline = new CancellationTokenSource(_connectTimeout);
         _guard = await _pool.TakeAsync(deadline.Token);
-        if (FindRefusal(await DatabaseFacts.ReadAsync(_guard, CancellationToken.None)) is { } refusal)
+        var facts = await DatabaseFacts.ReadAsync(_guard, CancellationToken.None);
+        if (FindRefusal(facts) is { } refusal)
         {
             throw Refuse(refusal);
         }
 
         await RequireRightsAsync();
+        _mayBeSmall = facts!.RowsEstimate < SmallPages * JournalPage.KeysMax;
 
         // The hold waits for all writers that have begun, so the first transaction has each change up to here.
         var start = await FindPositionAsync(log, deadline.Token);
-        var saved = new SavedRows(ScratchFile.Create, MemoryBudget.OfProcess.SavedRowBytes, SavedBytesMax);
+        var saved = new SavedRows(ScratchFile.Create, MemoryBudget.OfProcess.SavedRowBytes, FindSpareBytes);
         _rows = new(await ConnectReaderAsync(), saved, log, _epoch, start);
         return true;
     }
@@ -212,51 +219,62 @@ internal sealed class DatabaseSnapshot : IDatabaseSnapshot
     private async Task<SnapshotTransaction> ConnectReaderAsync()
     {
         using var deadline = new CancellationTokenSource(_connectTimeout);
-        return new(_pool, await _pool.TakeAsync(deadline.Token));
+        var pool = _connections.Pool; // A lost connection may have replaced the first one.
+        return new(pool, await pool.TakeAsync(deadline.Token));
     }
 
     private string? FindRefusal(DatabaseFacts? facts) => facts is null ? NoIdentity : _hold.FindRefusal(facts.State);
 
     private async Task RollAsync()
     {
-        await Task.Delay(_rollAfter);
-        await WhileKeptAsync(static rows => rows.TrySaveAllAsync(SmallPages));
+        var pause = _rollAfter;
+        await Task.Delay(pause);
+        await WhileKeptAsync((rows, deadline) => rows.TrySaveAllAsync(_mayBeSmall ? SmallPages : 0, deadline));
         while (await WhileKeptAsync(RollOnceAsync))
         {
-            await Task.Delay(_rollAfter);
+            await Task.Delay(pause);
         }
 
-        async Task RollOnceAsync(RollingSnapshot rows)
+        // A roll that fails may have taken the last sessions of a server or a pooler from the silos.
+        async Task RollOnceAsync(RollingSnapshot rows, CancellationToken deadline) =>
+            pause = await rows.TryRollAsync(() => TryBeginAsync(deadline), deadline)
+                ? _rollAfter
+                : TimeSpans.Min(pause * 4, SnapshotSet.IdleMax);
+
+        Task<bool> WhileKeptAsync(Func<RollingSnapshot, CancellationToken, Task> step) => RunAsync(async () =>
         {
             using var deadline = new CancellationTokenSource(RollTimeMax);
-            await rows.RollAsync(TryBeginAsync, deadline.Token);
-        }
-
-        Task<bool> WhileKeptAsync(Func<RollingSnapshot, Task> step) => RunAsync(async () =>
-        {
-            await (_hold.IsKept ? step(_rows!) : Task.CompletedTask);
+            await (_hold.IsKept ? step(_rows!, deadline.Token) : Task.CompletedTask);
             return _hold.IsKept && _rows!.CanRoll;
         });
     }
 
-    private async Task<IReadTransaction?> TryBeginAsync()
+    /// <summary>After a failure, the present transaction still shows the moment.</summary>
+    private async Task<IReadTransaction?> TryBeginAsync(CancellationToken deadline)
     {
+        var serverStart = Transaction!.ServerStart;
         SnapshotTransaction? next = null;
-        try
+        var beginning = BeginAsync();
+        await ((Task)beginning.WaitAsync(deadline)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (beginning is { IsCompletedSuccessfully: true, Result: true })
         {
-            next = await ConnectReaderAsync();
-            if (FindRefusal(await next.BeginAsync()) is null && next.ServerStart == Transaction!.ServerStart)
-            {
-                return next;
-            }
-        }
-        catch (Exception failure) when (PostgresFailures.IsStorageTrouble(failure))
-        {
-            // The present transaction still shows the moment.
+            return next;
         }
 
-        await (next?.DisposeAsync() ?? ValueTask.CompletedTask);
+        EndLaterAsync().IgnoreFailure();
         return null;
+
+        async Task<bool> BeginAsync()
+        {
+            next = await ConnectReaderAsync();
+            return FindRefusal(await next.BeginAsync()) is null && next.ServerStart == serverStart;
+        }
+
+        async Task EndLaterAsync()
+        {
+            await ((Task)beginning).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await (next?.DisposeAsync() ?? ValueTask.CompletedTask);
+        }
     }
 
     private async Task RequireRightsAsync()

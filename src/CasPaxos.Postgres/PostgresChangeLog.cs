@@ -34,6 +34,9 @@ internal sealed class PostgresChangeLog(PostgresAcceptor acceptor) : IChangeTabl
         DROP SCHEMA IF EXISTS caspaxos_log
         """;
 
+    /// <summary>Null for the lock timeout of the session.</summary>
+    public TimeSpan? FenceWaitMax { get; init; }
+
     /// <inheritdoc cref="IChangeLogStore.ResetChangeLogAsync"/>
     public static async Task ResetAsync(
         NpgsqlConnection connection, string place, Guid incarnation, bool isWanted, CancellationToken stop)
@@ -87,7 +90,13 @@ internal sealed class PostgresChangeLog(PostgresAcceptor acceptor) : IChangeTabl
         };
 
     public Task FenceAsync(CancellationToken cancellationToken) => QueryAsync(
-        "SELECT FROM caspaxos_log.fence($1)", [acceptor.Identity.Incarnation], static _ => true, cancellationToken);
+        FenceWaitMax is { } most
+            ? "SELECT caspaxos_log.fence($1) " +
+                $"FROM set_config('lock_timeout', '{DatabaseSnapshot.Milliseconds(most)}', true)"
+            : "SELECT FROM caspaxos_log.fence($1)",
+        [acceptor.Identity.Incarnation],
+        static _ => true,
+        cancellationToken);
 
     public Task<List<LoggedChange>> ReadAsync(long first, long last, int limit, CancellationToken cancellationToken) =>
         QueryAsync(

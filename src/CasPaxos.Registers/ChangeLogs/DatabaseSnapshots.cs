@@ -14,11 +14,11 @@ internal interface IDatabaseSnapshot : IStoreSnapshot
 
 /// <summary>The snapshots of a replica in a database, and its change log, which may be off.</summary>
 /// <param name="set">Makes snapshots that are an <see cref="IDatabaseSnapshot"/>.</param>
-/// <param name="log">Null if the product has no change log.</param>
-internal sealed class DatabaseSnapshots(SnapshotSet set, ChangeLog? log) : IJournaledSnapshots, IDisposable
+/// <param name="table">Null if the product has no change log.</param>
+internal sealed class DatabaseSnapshots(SnapshotSet set, IChangeTable? table) : IJournaledSnapshots, IDisposable
 {
     /// <summary>Null if the product has none.</summary>
-    public ChangeLog? Log => log;
+    public ChangeLog? Log { get; } = table is null ? null : new(table);
 
     public IJournal? Changes => Log;
 

@@ -22,7 +22,7 @@ internal interface IReadTransaction : IAsyncDisposable
 /// </summary>
 /// <param name="first">Shows the moment.</param>
 /// <param name="saved">Empty.</param>
-/// <param name="journal">The change log of the database.</param>
+/// <param name="journal">The change log of the database. Its pages say exactly how far it goes on.</param>
 /// <param name="epoch">The epoch of the moment.</param>
 /// <param name="start">A position whose changes the first transaction has; null if the log is off.</param>
 internal sealed class RollingSnapshot(
@@ -49,9 +49,10 @@ internal sealed class RollingSnapshot(
     }
 
     /// <summary>Saves all rows and ends the transaction, if they fit into so many pages.</summary>
-    public async Task TrySaveAllAsync(int pages)
+    public async Task TrySaveAllAsync(int pages, CancellationToken deadline)
     {
-        for (RegisterKey? after = null; Transaction is not null && pages > 0; pages--)
+        RegisterKey? after = null;
+        for (; Transaction is not null && pages > 0 && !deadline.IsCancellationRequested; pages--)
         {
             var page = await Transaction.ReadAsync(after, JournalPage.KeysMax);
             if (!page.Rows.All(saved.TryAdd))
@@ -72,18 +73,19 @@ internal sealed class RollingSnapshot(
     /// <summary>Replaces the transaction by a new one, if the log can say what has changed in between.</summary>
     /// <param name="begin">Returns null if no transaction can begin on the same run of the server.</param>
     /// <param name="deadline">Gives up for this time. What is saved by then serves the next call.</param>
-    public async Task RollAsync(Func<Task<IReadTransaction?>> begin, CancellationToken deadline)
+    public async Task<bool> TryRollAsync(Func<Task<IReadTransaction?>> begin, CancellationToken deadline)
     {
         // The log is read afterwards, so it names every change that the new transaction has.
         if (!CanRoll || await begin() is not { } next)
         {
-            return;
+            return false;
         }
 
         var isSaved = false;
         try
         {
             isSaved = await SaveChangedAsync(deadline);
+            return isSaved;
         }
         finally
         {
@@ -107,16 +109,12 @@ internal sealed class RollingSnapshot(
     /// <returns>True if each register that has changed until now is saved.</returns>
     private async Task<bool> SaveChangedAsync(CancellationToken deadline)
     {
-        while (await TryReadJournalAsync(deadline) is { } page)
+        long? end = null;
+        while (await TryReadJournalAsync(deadline) is { } page && await SaveAsync(page.Changes, deadline))
         {
-            if (page.Changes is null || !await SaveAsync(page.Changes))
-            {
-                _position = null;
-                return false;
-            }
-
+            end ??= page.Next + page.Left;
             _position = page.Next;
-            if (page.Left == 0)
+            if (_position >= end)
             {
                 return true;
             }
@@ -138,21 +136,32 @@ internal sealed class RollingSnapshot(
         }
     }
 
-    private async Task<bool> SaveAsync(IReadOnlyList<CopiedRow> changes)
+    private async Task<bool> SaveAsync(IReadOnlyList<CopiedRow>? changes, CancellationToken deadline)
     {
+        if (changes is null)
+        {
+            return GiveUp();
+        }
+
         List<RegisterKey> keys = [.. changes.Select(static row => row.Key).Distinct()];
         keys.RemoveAll(saved.Contains);
-        while (keys.Count > 0)
+        while (keys.Count > 0 && !deadline.IsCancellationRequested)
         {
             var rows = await Transaction!.ReadKeysAsync(keys[..Math.Min(keys.Count, JournalPage.KeysMax)]);
             if (!rows.All(saved.TryAdd))
             {
-                return false;
+                return GiveUp();
             }
 
             keys.RemoveRange(0, rows.Count);
         }
 
-        return true;
+        return keys.Count == 0;
+    }
+
+    private bool GiveUp()
+    {
+        _position = null;
+        return false;
     }
 }

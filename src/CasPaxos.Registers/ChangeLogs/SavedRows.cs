@@ -9,14 +9,15 @@ namespace CasPaxos.Registers.ChangeLogs;
 /// </summary>
 /// <param name="newFile">Makes the file, at the first row.</param>
 /// <param name="memoryMax">The most bytes for keys and ballots.</param>
-/// <param name="fileMax">The most bytes for values.</param>
-internal sealed class SavedRows(Func<Stream> newFile, long memoryMax, long fileMax) : IDisposable
+/// <param name="findFileMax">Returns the most bytes for values, once the file is made.</param>
+internal sealed class SavedRows(Func<Stream> newFile, long memoryMax, Func<long> findFileMax) : IDisposable
 {
     /// <summary>What an entry takes beside the characters of its key.</summary>
     private const int EntryBytes = 128;
 
     private readonly SortedSet<Entry> _entries = new(Comparer<Entry>.Create(static (a, b) => a.Key.CompareTo(b.Key)));
     private Stream? _file;
+    private long? _fileMax;
     private long _memory;
     private long _length;
     private bool _hasFailed;
@@ -51,7 +52,7 @@ internal sealed class SavedRows(Func<Stream> newFile, long memoryMax, long fileM
         }
 
         var memory = _memory + EntryBytes + (2 * row.Key.Text.Length);
-        if (_hasFailed || memory > memoryMax || _length + row.Value.Length > fileMax)
+        if (_hasFailed || memory > memoryMax)
         {
             return false;
         }
@@ -59,10 +60,16 @@ internal sealed class SavedRows(Func<Stream> newFile, long memoryMax, long fileM
         try
         {
             _file ??= newFile();
+            _fileMax ??= findFileMax();
+            if (_length + row.Value.Length > _fileMax)
+            {
+                return false;
+            }
+
             _file.Position = _length;
             _file.Write(row.Value.Span);
         }
-        catch (IOException)
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             _hasFailed = true; // An encrypted file must not get other bytes at the same place.
             return false;

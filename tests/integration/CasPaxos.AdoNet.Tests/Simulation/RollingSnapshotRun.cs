@@ -10,7 +10,7 @@ namespace CasPaxos.AdoNet.Tests;
 
 /// <summary>
 /// Rows are made, changed and erased between all calls of a snapshot. The log fails or loses entries, transactions
-/// cannot begin, and the room for saved rows ends. Each read must show the first moment.
+/// cannot begin, and time or room ends. Each read must show the first moment.
 /// </summary>
 internal sealed class RollingSnapshotRun : IJournal
 {
@@ -20,6 +20,7 @@ internal sealed class RollingSnapshotRun : IJournal
     private readonly List<CopiedRow> _log = [];
     private readonly RegisterKey[] _keys;
     private readonly int _pageSize;
+    private Action? _expire;
     private int _trimmed;
     private int _open;
     private int _rolls;
@@ -61,6 +62,11 @@ internal sealed class RollingSnapshotRun : IJournal
         Write(_random.Between(0, 2));
         var result = execute();
         Write(_random.Between(0, 1));
+        if (_random.Chance(0.05))
+        {
+            _expire?.Invoke();
+        }
+
         return Task.FromResult(result);
     }
 
@@ -86,7 +92,7 @@ internal sealed class RollingSnapshotRun : IJournal
         Write(_random.Between(0, 2));
         var expected = Describe(_rows.Values);
         var saved = new SavedRows(
-            static () => new MemoryStream(), _random.Pick([1_000, 99_000, 99_000]), _random.Pick([40, 9_000, 9_000]));
+            () => new MemoryStream(), _random.Pick([1_000, 99_000, 99_000]), () => _random.Pick([40, 9_000, 9_000]));
         await using (var snapshot = new RollingSnapshot(new Transaction(this), saved, this, epoch: 1, start))
         {
             for (var round = 0; round < 8; round++)
@@ -107,13 +113,20 @@ internal sealed class RollingSnapshotRun : IJournal
 
     private async Task MoveOnAsync(RollingSnapshot snapshot)
     {
-        var before = snapshot.Transaction;
-        await (_random.Chance(0.1)
-            ? snapshot.TrySaveAllAsync(pages: 2)
-            : snapshot.RollAsync(
-                () => CallAsync<IReadTransaction?>(() => _random.Chance(0.9) ? new Transaction(this) : null),
-                CancellationToken.None));
-        _rolls += snapshot.Transaction is not null && snapshot.Transaction != before ? 1 : 0;
+        using var deadline = new CancellationTokenSource();
+        _expire = deadline.Cancel;
+        if (_random.Chance(0.1))
+        {
+            await snapshot.TrySaveAllAsync(pages: 2, deadline.Token);
+        }
+        else if (await snapshot.TryRollAsync(() => CallAsync(TryBegin), deadline.Token))
+        {
+            _rolls++;
+        }
+
+        _expire = null;
+
+        IReadTransaction? TryBegin() => _random.Chance(0.9) ? new Transaction(this) : null;
     }
 
     private async Task<List<CutRow>> ListAsync(RollingSnapshot snapshot)

@@ -16,11 +16,15 @@ public sealed class RollingSnapshotTests
             "A change between the read of the log and the new transaction is not saved.",
             new Patch(Source, "|| await begin()", "|| !await SaveChangedAsync(deadline) || await begin()"),
             new Patch(Source, "isSaved = await SaveChangedAsync(deadline);", "isSaved = true;")),
-        new("roll-reads-one-page", "The first page of the log is enough.", new Patch(Source, "page.Left == 0", "true")),
+        new("roll-reads-one-page", "The first page of the log is enough.", new Patch(Source, "_position >= end", "true")),
         new(
             "roll-passes-lost-entries",
             "A log that has lost entries counts as empty.",
-            new Patch(Source, "page.Changes is null ||", "page.Changes is not null &&")),
+            new Patch(Source, "SaveAsync(page.Changes, deadline)", "SaveAsync(page.Changes ?? [], deadline)")),
+        new(
+            "roll-passes-its-deadline",
+            "Rows that were not saved in time count as saved.",
+            new Patch(Source, "return keys.Count == 0;", "return true;")),
         new(
             "roll-without-room",
             "A transaction is replaced although a row was not saved.",
@@ -47,7 +51,7 @@ public sealed class RollingSnapshotTests
     {
         var attempts = 0;
         using var saved = new SavedRows(
-            () => attempts++ == 0 ? throw new IOException("full") : new MemoryStream(), long.MaxValue, long.MaxValue);
+            () => attempts++ == 0 ? throw new IOException("full") : new MemoryStream(), 1000, static () => 1000);
         var row = new CutRow(new("a"), new(1, default), "value"u8.ToArray());
 
         Assert.False(saved.TryAdd(row));

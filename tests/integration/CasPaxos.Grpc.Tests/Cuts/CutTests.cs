@@ -191,13 +191,15 @@ public sealed class CutTests
         var expected = await cluster.FillAsync(count);
         await using var cut = await Cut.TakeAsync(cluster.Client, default);
 
+        // The last keys are beyond the pages of a small table.
+        var last = expected.Keys.Order(StringComparer.Ordinal).Reverse().ToArray();
         foreach (var round in (int[])[1, 2, 3])
         {
-            await cluster.PutAsync("m/0000", $"hot {round}");
-            await cluster.PutAsync($"m/000{round}", "changed");
-            await cluster.PutAsync($"m/000{round}/new", "new");
-            await cluster.ApplyAsync($"m/001{round}", new Change.Delete(Expected: null));
-            await cluster.Client.EraseAsync(new($"m/001{round}"));
+            await cluster.PutAsync(last[0], $"hot {round}");
+            await cluster.PutAsync(last[round], "changed");
+            await cluster.PutAsync($"{last[round]}/new", "new");
+            await cluster.ApplyAsync(last[10 + round], new Change.Delete(Expected: null));
+            await cluster.Client.EraseAsync(new(last[10 + round]));
             var now = await cluster.Server!.ExecuteAsync("SELECT now()::text");
             await Eventually.HoldsAsync(async () => 0L.Equals(await cluster.Server.ExecuteAsync(
                 $"SELECT count(*) FROM pg_stat_activity WHERE backend_xmin IS NOT NULL AND xact_start < '{now}'")));
