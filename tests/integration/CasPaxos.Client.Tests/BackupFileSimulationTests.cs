@@ -88,6 +88,7 @@ public sealed class BackupFileSimulationTests
     [Theory]
     [MemberData(nameof(Mutants))]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     public void A_mutant_is_caught(string name)
     {
         var mutant = All.Single(one => one.Name == name);

@@ -198,4 +198,5 @@ public sealed class ChangeLogCommandOnMariaDb() : ChangeLogCommandSuite(Database
 }
 
 [Trait("Category", "Slow")]
+[Trait("Category", "Release")]
 public sealed class ChangeLogCommandOnMySql() : ChangeLogCommandSuite(DatabaseProduct.MySql);

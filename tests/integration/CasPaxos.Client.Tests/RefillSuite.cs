@@ -212,4 +212,5 @@ public sealed class RefillOnPostgres() : RefillSuite(DatabaseProduct.Postgres)
 public sealed class RefillOnMariaDb() : RefillSuite(DatabaseProduct.MariaDb);
 
 [Trait("Category", "Slow")]
+[Trait("Category", "Release")]
 public sealed class RefillOnMySql() : RefillSuite(DatabaseProduct.MySql);

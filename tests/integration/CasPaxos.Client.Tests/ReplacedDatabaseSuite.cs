@@ -144,4 +144,5 @@ public sealed class ReplacedDatabaseOnPostgres() : ReplacedDatabaseSuite(Databas
 public sealed class ReplacedDatabaseOnMariaDb() : ReplacedDatabaseSuite(DatabaseProduct.MariaDb);
 
 [Trait("Category", "Slow")]
+[Trait("Category", "Release")]
 public sealed class ReplacedDatabaseOnMySql() : ReplacedDatabaseSuite(DatabaseProduct.MySql);

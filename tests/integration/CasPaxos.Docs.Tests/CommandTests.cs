@@ -78,42 +78,53 @@ public sealed class CommandTests(ITestOutputHelper output)
     };
 
     /// <summary>
-    /// A page is left out if the same page of another manual begins with all its commands. Single blocks cannot be
+    /// A page is left out if today's page begins with all its commands. Single blocks cannot be
     /// left out, because each needs what the ones before have done.
     /// </summary>
-    public static TheoryData<string, string> Pages
-    {
-        get
-        {
-            var (pages, covered) = (new TheoryData<string, string>(), new List<(string Page, string Script)>());
-            foreach (var manual in Manual.All)
-            {
-                foreach (var page in manual.Pages
-                    .Except([TutorialTests.Page, RegionsPageTests.Page, .. CommandBlock.Drill.Skip(1)]))
-                {
-                    var script = string.Concat(ListRunnable(manual, page).Select(block => $"{block.Text}\0"));
-                    if (script != "" && !covered.Exists(
-                        other => other.Page == page && other.Script.StartsWith(script, StringComparison.Ordinal)))
-                    {
-                        covered.Add((page, script));
-                        pages.Add(page, manual.Name);
-                    }
-                }
-            }
+    public static TheoryData<string> ReleasedPages =>
+    [
+        .. PagesOf(Manual.Released).Where(page => !PagesOf(Manual.Today).Contains(page)
+            || !ScriptOf(Manual.Today, page).StartsWith(ScriptOf(Manual.Released, page), StringComparison.Ordinal)),
+    ];
 
-            return pages;
-        }
-    }
+    public static TheoryData<string> Pages => [.. PagesOf(Manual.Today)];
 
     [Theory]
     [Trait("Category", "Slow")]
     [MemberData(nameof(Pages))]
-    public async Task Every_command_block_of_a_page_does_what_the_page_says(string page, string manual)
+    public Task Every_command_block_of_a_page_does_what_the_page_says(string page) => RunAsync(Manual.Today, page);
+
+    [Theory]
+    [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
+    [MemberData(nameof(ReleasedPages))]
+    public Task So_does_every_block_of_the_last_release(string page) => RunAsync(Manual.Released, page);
+
+    [Fact]
+    public void The_lists_name_only_blocks_that_are_there()
+    {
+        var texts = Manual.All.SelectMany(one => one.Pages.SelectMany(one.BlocksOf)).Select(one => one.Text).ToList();
+
+        Assert.Equal([], UntilInterrupted.Keys.Except(texts));
+        Assert.Equal([], Prints.Keys.Concat(NotRun.Keys).Where(part => !texts.Exists(text => text.Contains(part))));
+    }
+
+    private static IEnumerable<CommandBlock> ListRunnable(Manual manual, string page) => manual.BlocksFrom(page)
+        .Where(block => !NotRun.Keys.Any(part => block.Text.Contains(part, StringComparison.Ordinal)));
+
+    private static IEnumerable<string> PagesOf(Manual manual) => manual.Pages
+        .Except([TutorialTests.Page, RegionsPageTests.Page, .. CommandBlock.Drill.Skip(1)])
+        .Where(page => ListRunnable(manual, page).Any());
+
+    private static string ScriptOf(Manual manual, string page) =>
+        string.Concat(ListRunnable(manual, page).Select(block => $"{block.Text}\0"));
+
+    private async Task RunAsync(Manual manual, string page)
     {
         Skip.For(PageReader.NeedsPostgres(page) ? PostgresBinaries.SkipReason : null);
         await using var reader = await PageReader.OfAsync(page);
 
-        foreach (var block in ListRunnable(Manual.Named(manual), page))
+        foreach (var block in ListRunnable(manual, page))
         {
             await reader.PrepareAsync(block);
             var text = reader.Fill(block);
@@ -128,7 +139,7 @@ public sealed class CommandTests(ITestOutputHelper output)
             var (exitCode, printed) = await Eventually.ReachedAsync(
                 () => reader.Shell.RunAsync(text), static run => !run.Printed.Contains("not measured yet"));
             output.WriteLine($"{clock.Elapsed.TotalSeconds,5:N1} s  {block.Text}\n{printed}");
-            var report = $"{block.Page}:{block.Line} of {manual} ended with {exitCode}:\n{text}\n\n{printed}";
+            var report = $"{block.Page}:{block.Line} of {manual.Name} ended with {exitCode}:\n{text}\n\n{printed}";
             Assert.True(exitCode == 0, report);
             var awaited = Prints.Where(one => block.Text.Contains(one.Key, StringComparison.Ordinal))
                 .SelectMany(one => one.Value);
@@ -139,16 +150,4 @@ public sealed class CommandTests(ITestOutputHelper output)
         var written = string.Concat(Manual.All.SelectMany(one => one.BlocksFrom(page)).Select(block => block.Text));
         Assert.Equal([], reader.Placeholders.Where(one => !written.Contains(one, StringComparison.Ordinal)));
     }
-
-    [Fact]
-    public void The_lists_name_only_blocks_that_are_there()
-    {
-        var texts = Manual.All.SelectMany(one => one.Pages.SelectMany(one.BlocksOf)).Select(one => one.Text).ToList();
-
-        Assert.Equal([], UntilInterrupted.Keys.Except(texts));
-        Assert.Equal([], Prints.Keys.Concat(NotRun.Keys).Where(part => !texts.Exists(text => text.Contains(part))));
-    }
-
-    private static IEnumerable<CommandBlock> ListRunnable(Manual manual, string page) => manual.BlocksFrom(page)
-        .Where(block => !NotRun.Keys.Any(part => block.Text.Contains(part, StringComparison.Ordinal)));
 }

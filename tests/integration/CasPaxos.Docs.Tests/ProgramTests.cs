@@ -53,19 +53,28 @@ public sealed partial class ProgramTests
         .Concat(Manual.Released.Programs.Select(one => one with { Name = $"{one.Name} of {Manual.Released.Name}" }))
         .DistinctBy(program => program.Text).ToDictionary(program => program.Name, program => program.Text);
 
+    public static TheoryData<string> OfPages => [.. Programs.Keys.Where(name => name != View && IsOfPage(name))];
+
     public static TheoryData<string> Others =>
-        [.. Programs.Keys.Where(name => name != View && !name.StartsWith(NotRun, StringComparison.Ordinal))];
+        [.. Programs.Keys.Where(name => !IsOfPage(name) && !name.StartsWith(NotRun, StringComparison.Ordinal))];
 
     [Fact]
     public Task The_program_of_a_view_prints_its_sum_at_both_starts() => RunTwiceAsync(Programs[View]);
 
     [Theory]
     [Trait("Category", "Slow")]
-    [MemberData(nameof(Others))]
+    [MemberData(nameof(OfPages))]
     public Task A_program_prints_what_its_page_says_at_both_starts(string name) => RunTwiceAsync(Programs[name]);
 
     [Theory]
     [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
+    [MemberData(nameof(Others))]
+    public Task So_does_a_program_of_a_package_or_of_the_last_release(string name) => RunTwiceAsync(Programs[name]);
+
+    [Theory]
+    [Trait("Category", "Slow")]
+    [Trait("Category", "Release")]
     [InlineData(View)]
     [InlineData("docs/administration.md 1")]
     [InlineData("docs/coordination.md 1")]
@@ -123,6 +132,9 @@ public sealed partial class ProgramTests
         Require($"10\n{Row.Replace('#', '1')}", await program.RunAsync());
         Require($"20\n{Row.Replace('#', '1')}\n{Row.Replace('#', '2')}", await program.RunAsync());
     }
+
+    private static bool IsOfPage(string name) =>
+        !name.StartsWith("src/", StringComparison.Ordinal) && !name.Contains(" of ", StringComparison.Ordinal);
 
     private static void Require(string expected, ProgramRun run, bool mayPrintMore = false)
     {

@@ -102,6 +102,7 @@ public abstract class PromotionCampaign(DatabaseProduct product)
 public sealed class PromotionCampaignOnPostgres() : PromotionCampaign(DatabaseProduct.Postgres);
 
 [Trait("Category", "Slow")]
+[Trait("Category", "Release")]
 public sealed class PromotionCampaignOnMariaDb() : PromotionCampaign(DatabaseProduct.MariaDb);
 
 [Trait("Category", "Slow")]

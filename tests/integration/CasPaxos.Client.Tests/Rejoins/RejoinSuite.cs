@@ -366,6 +366,7 @@ public sealed class RejoinOnMariaDb() : RejoinSuite(DatabaseProduct.MariaDb)
 }
 
 [Trait("Category", "Slow")]
+[Trait("Category", "Release")]
 public sealed class RejoinOnMySql() : RejoinSuite(DatabaseProduct.MySql)
 {
     [Fact]
