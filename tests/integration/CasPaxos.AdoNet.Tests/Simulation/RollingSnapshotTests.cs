@@ -16,7 +16,7 @@ public sealed class RollingSnapshotTests
             "A change between the read of the log and the new transaction is not saved.",
             new Patch(Source, "|| await begin()", "|| !await SaveChangedAsync(deadline) || await begin()"),
             new Patch(Source, "isSaved = await SaveChangedAsync(deadline);", "isSaved = true;")),
-        new("roll-reads-one-page", "The first page of the log is enough.", new Patch(Source, "_position >= end", "true")),
+        new("roll-reads-one-page", "One page of the log is enough.", new Patch(Source, "_position >= end", "true")),
         new(
             "roll-passes-lost-entries",
             "A log that has lost entries counts as empty.",
