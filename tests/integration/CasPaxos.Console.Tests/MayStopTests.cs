@@ -46,7 +46,7 @@ public sealed class FailingNodeTests
         Assert.False((bool)refused["mayStop"]!);
         Assert.Equal(("Degraded", false), ($"{ready["status"]}", (bool)ready["mayStop"]!));
         Assert.Contains("No node may stop. 2 of 3 replicas", status.Output);
-        Assert.Matches("Replica 2 does not serve: .*deleted", status.Output);
+        Assert.Matches("Replica 2 .*does not serve: .*deleted", status.Output);
         Assert.Contains("FREE MEMORY", status.Output);
 
         // The figures of the store are gone when a look has given up on the node.
