@@ -45,7 +45,7 @@ internal sealed class DatabaseSnapshot : IDatabaseSnapshot
     private readonly SemaphoreSlim _turn = new(1);
 #pragma warning restore CA2213
     private readonly SharedConnections _connections;
-    private readonly ConnectionPool _pool;
+    private readonly AcceptorPool _pool;
     private readonly string _place;
     private readonly Guid _incarnation;
     private readonly long _epoch;
