@@ -122,6 +122,7 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Release")]
     public async Task The_silos_grow_by_themselves_while_a_giver_and_a_taker_are_killed()
     {
         // The silos roll a hand-over back once a taker is away for ReplaceAfter. A slow restart must not reach that.
@@ -147,6 +148,7 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Release")]
     public async Task A_continuous_backup_follows_a_hand_over_and_restores_into_another_number_of_teams()
     {
         var place = _folder.PathOf("place");
@@ -171,6 +173,7 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Release")]
     public async Task A_salvage_ignores_leftovers_and_names_a_team_of_which_nothing_is_left()
     {
         await using var nodes = new GrowingNodes(6);
@@ -192,6 +195,7 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Release")]
     public async Task A_silo_that_goes_on_with_a_hand_over_keeps_the_rate_of_the_last_command()
     {
         await using var nodes = new GrowingNodes(6);

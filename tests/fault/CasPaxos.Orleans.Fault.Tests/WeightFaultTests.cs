@@ -14,6 +14,7 @@ public sealed class WeightFaultTests(ITestOutputHelper output)
     };
 
     [Fact]
+    [Trait("Category", "Release")]
     public async Task The_heavier_zone_goes_on_during_a_cut_and_the_weights_then_change_to_the_other_one()
     {
         Skip.For(await SiloNetwork.SkipReasonAsync());
