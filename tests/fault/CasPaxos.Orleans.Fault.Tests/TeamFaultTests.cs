@@ -133,7 +133,7 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
 
         await run.DuringAsync(async () =>
         {
-            await run.StepAsync("begun", () => BeginSlowlyAsync(nodes, "cluster grow --to 6"), 500);
+            await run.StepAsync("begun", () => nodes.BeginSlowlyAsync("cluster grow --to 6"), 500);
             await run.StepAsync("a giver restarted", nodes.Silos[1].RestartAsync, 500);
             await run.StepAsync("a taker restarted", nodes.Silos[4].RestartAsync, 500);
             await run.StepAsync("taken back", () => nodes.RunAsync("cluster abort"), 500);
@@ -156,7 +156,7 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
             6, Quick(("CasPaxos:ContinuousBackup", place), ("CasPaxos:ContinuousBackupInterval", "00:00:01"))))
         {
             var registers = await CreateAsync(old, members: 6, "init --teams 2");
-            await BeginSlowlyAsync(old, "cluster drain --team 1");
+            await old.BeginSlowlyAsync("cluster drain --team 1");
             await FillAsync(registers, "during");
             await BackedUpAsync(old, place, "during");
             await old.RunAsync("cluster resume --rate 10000");
@@ -180,7 +180,7 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
         var registers = await CreateAsync(nodes, members: 3);
         await nodes.StartAsync(6);
         await nodes.RunAsync("cluster auto off");
-        await BeginSlowlyAsync(nodes, "cluster grow --to 6");
+        await nodes.BeginSlowlyAsync("cluster grow --to 6");
         await nodes.RunAsync("cluster resume --rate 10000");
         await Task.WhenAll(Keys.Select(key => registers.DeleteAsync(key)));
         await nodes.RunAsync("verify --repair");
@@ -201,7 +201,7 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
         await using var nodes = new GrowingNodes(6);
         await CreateAsync(nodes, members: 3);
         await nodes.StartAsync(6);
-        await BeginSlowlyAsync(nodes, "cluster grow --to 6");
+        await nodes.BeginSlowlyAsync("cluster grow --to 6");
         using var changes = await ChangeWatch.OpenAsync(nodes);
 
         await using (nodes.StartCommand("cluster grow --to 6 --rate 2"))
@@ -252,7 +252,7 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
         await nodes.StartAsync(4);
         await Eventually.HoldsAsync(
             async () => (await nodes.RunAsync("cluster grow", exitCode: 2)).Contains("1 spare"));
-        await BeginSlowlyAsync(nodes, Command(first));
+        await nodes.BeginSlowlyAsync(Command(first));
         using var changes = await ChangeWatch.OpenAsync(nodes);
 
         await using var next = nodes.StartCommand($"{Command(second)} --rate 2");
@@ -276,14 +276,6 @@ public sealed class TeamFaultTests(ITestOutputHelper output) : IDisposable
         var registers = await nodes.ConnectAsync();
         await FillAsync(registers, "kept");
         return registers;
-    }
-
-    /// <summary>Leaves a hand-over under way that takes minutes.</summary>
-    private static async Task BeginSlowlyAsync(GrowingNodes nodes, string command)
-    {
-        await using var begun = nodes.StartCommand($"{command} --rate 1");
-        await Eventually.HoldsAsync(() => Task.FromResult(begun.ReadLog().Contains("copied") || begun.Id is null));
-        Assert.True(begun.Id is not null, begun.ReadLog());
     }
 
     private static Task BackedUpAsync(GrowingNodes nodes, string place, string value) =>

@@ -1,5 +1,6 @@
 using CasPaxos.Registers;
 using CasPaxos.Silo;
+using CasPaxos.Testing;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace CasPaxos.Orleans.Testing;
@@ -75,6 +76,19 @@ public sealed class GrowingNodes : IAsyncDisposable
 
     /// <summary>Starts <c>caspaxos</c>. The first three nodes come before any others that the arguments name.</summary>
     public SiloProcess StartCommand(string arguments) => _cluster.StartCommand(arguments);
+
+    /// <summary>Leaves a hand-over under way that takes minutes.</summary>
+    /// <exception cref="InvalidOperationException">The command has ended before it copied anything.</exception>
+    public async Task BeginSlowlyAsync(string command)
+    {
+        await using var begun = StartCommand($"{command} --rate 1");
+        await Eventually.HoldsAsync(() => Task.FromResult(
+            begun.ReadLog().Contains("copied", StringComparison.Ordinal) || begun.Id is null));
+        if (begun.Id is null)
+        {
+            throw new InvalidOperationException(begun.ReadLog());
+        }
+    }
 
     public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 }

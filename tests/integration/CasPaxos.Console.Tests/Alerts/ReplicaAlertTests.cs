@@ -32,6 +32,7 @@ public sealed class ReplicaAlertTests : IAsyncLifetime
         await load.AddAsync(2, caller => PutAsync(cluster, $"{caller}"));
 
         await rules.RaiseAsync(() => SlowDownAsync(cluster.CloudDisks[2]), "SlowStore");
+        cluster.CloudDisks[2].TurnOn(cacheBytes: null, slowness: 1); // So slow a database needs attention too.
         await rules.RaiseAsync(
             () => cluster.Members[2].HurtAsync(ReplicaHarm.Killed),
             hasNodes
@@ -98,7 +99,7 @@ public sealed class ReplicaAlertTests : IAsyncLifetime
             {
                 await Eventually.HoldsAsync(async () => (await Task.WhenAll(
                     nodes.Silos.Select(static silo => silo.IsReadyAsync()))).All(static isReady => isReady));
-                await nodes.RunAsync("cluster grow --to 6 --rate 1 --detach");
+                await nodes.BeginSlowlyAsync("cluster grow --to 6");
                 await Task.WhenAll(nodes.Silos[4].KillAsync(), nodes.Silos[5].KillAsync());
             },
             "HandOverStalled");
