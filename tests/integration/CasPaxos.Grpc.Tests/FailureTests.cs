@@ -78,7 +78,7 @@ public sealed class FailureTests : IAsyncLifetime
     [Trait("Category", "Slow")]
     public async Task A_slow_batch_is_given_up_in_time_and_holds_up_no_other()
     {
-        var options = TestCluster.Patient with { AnswerTimeout = TimeSpan.FromSeconds(15) };
+        var options = TestCluster.Patient with { BatchTimeout = TimeSpan.FromSeconds(15) };
         using var cluster = await OpenAsync(options);
         await cluster.Acceptors[0].AskAsync(ReadCall("a"));
         var gate = new TaskCompletionSource();
